@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { ModelState, pagesOf } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
@@ -8,10 +9,13 @@ import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../../state-tree/node-store.ts";
 import { Sealing } from "../../../state-tree/sealing.ts";
 import { StateTree } from "../../../state-tree/state-tree.ts";
+import type { Anchor } from "../../../wire/peers/anchor.ts";
 import { FetchNodes, type NodePlace, StateDigests, StatePages } from "../../../wire/peers/state-transfer.ts";
 import { PENDING_ANSWERS_MAX } from "./pending-answers.ts";
 import { Snapshots } from "./snapshots.ts";
 import { TreeSnapshot } from "./tree-snapshot.ts";
+
+const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
 const SEQ = 8;
 /** The root of the empty tree has two empty pages. */
@@ -22,10 +26,11 @@ class Stage {
   readonly snapshots: Snapshots;
   readonly snapshot: TreeSnapshot;
   readonly effects: Effect[] = [];
+  stable: Anchor | null = null;
   #isTimerSet = false;
 
   constructor() {
-    const nodes = new HotNodes((bytes) => hash("sha256", bytes, "binary"), new MemoryNodes());
+    const nodes = new HotNodes(digestOf, new MemoryNodes());
     const { root } = new StateTree(nodes).capture();
     new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
     const port = new Port({ push: (effect) => void this.effects.push(effect) }, ROOT);
@@ -33,7 +38,7 @@ class Stage {
       this.#isTimerSet = true;
     };
     this.snapshot = new TreeSnapshot(root, nodes);
-    this.snapshots = new Snapshots({ port, newest: () => null, later });
+    this.snapshots = new Snapshots({ port, newest: () => this.stable, later });
     this.snapshots.onSaved(SEQ, this.snapshot);
   }
 
@@ -71,10 +76,11 @@ test("a request is declined if its checkpoint is dropped between two slices", ()
   const stage = new Stage();
   stage.fetch(1, 1, 1_000);
   for (let period = 0; period < 10; period += 1) stage.snapshots.tick();
-  for (let later = 1; later < 10; later += 1) stage.snapshots.onSaved(SEQ + later, stage.snapshot);
+  stage.snapshots.onSaved(SEQ + 1, stage.snapshot);
+  stage.stable = new ModelState(digestOf, SEQ + 1, pagesOf(1, 1)).anchor;
+  stage.snapshots.onSaved(SEQ + 2, stage.snapshot);
   stage.finish();
-  expect(stage.sent).toHaveLength(1);
-  expect(stage.sent[0]).toBeInstanceOf(StateDigests);
+  expect(stage.sent).toEqual([stage.stable, expect.any(StateDigests)]);
 });
 
 test("a peer that asks for a node that does not exist is reported, also in a later slice", () => {
@@ -98,7 +104,7 @@ test("a peer's request for a damaged node is reported to the store, gets no answ
   const store = Object.assign(new MemoryNodes(), {
     reportDamage: (error: Error) => void reported.push(error),
   });
-  const nodes = new HotNodes((bytes) => hash("sha256", bytes, "binary"), store);
+  const nodes = new HotNodes(digestOf, store);
   const { root } = new StateTree(nodes).capture();
   new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
   for (let id = 1; id < root.id; id += 1) store.write(id, Uint8Array.of(9));
