@@ -133,7 +133,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const { clients, keys, events, shares } = retainedPartsOf(options, () => quota);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
-  const epoch: EpochState = new EpochState({ ...options, members, ...switchOf(options, () => time) });
+  const epoch: EpochState = epochStateOf(options, members, () => time);
   const hostKeys = rulesOf(parameters).applications ? (options.hostKeys ?? []) : [];
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
@@ -143,16 +143,54 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const unfinished = new UnfinishedCommand();
   const turns = new WorkTurns(unfinished, rules);
   const callerOf = (key: Digest): Digest => users?.callerOf(key) ?? key;
-  const time = new AgreedTime({ ...options, hostKeys, traits, unfinished, callerOf });
+  const time = new AgreedTime({
+    faults,
+    parameters,
+    hash,
+    hostKeys,
+    epoch: options.epoch,
+    traits,
+    unfinished,
+    callerOf,
+  });
   const { users, userRunner } = userPartsOf(options, clients, time);
   const sources = readSourcesOf(options, { events, unfinished, users }, () => quota);
   const attachments = attachmentTableOf(options, epoch, time);
-  const accounted = { clients, attachments, keys, events, shares, schedule: time.commands };
+  const schedule = time.commands;
   const quota: StateQuota | undefined = rules.stateQuota
-    ? new StateQuota({ ...options, ...accounted, hostKeys, traits })
+    ? new StateQuota({
+        faults,
+        parameters,
+        hash,
+        hostKeys,
+        service,
+        traits,
+        clients,
+        attachments,
+        keys,
+        events,
+        shares,
+        schedule,
+      })
     : undefined;
+  const { clientPolicy, replies, explainsFailures, observer, evicted, taken } = options;
+  const { onCall, onUserCall, onResults, onScheduledFailure, onQueueBehind } = options;
   const executor = new Executor({
-    ...options,
+    self,
+    parameters,
+    hash,
+    service,
+    clientPolicy,
+    replies,
+    explainsFailures,
+    observer,
+    evicted,
+    taken,
+    onCall,
+    onUserCall,
+    onResults,
+    onScheduledFailure,
+    onQueueBehind,
     quota,
     traits,
     keys,
@@ -167,9 +205,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time,
     events,
     attachments,
-    schedule: time.commands,
+    schedule,
     keyed: rules.idempotencyKeys
-      ? new KeyedRunner(keys, time, { ...options, hash, traits, rules })
+      ? new KeyedRunner(keys, time, { hash, traits, rules, clientPolicy })
       : undefined,
     get partitioned() {
       return isPartitioned();
@@ -206,11 +244,20 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   };
 }
 
-function switchOf({ convert, service }: ExecutionStateOptions, timeOf: () => AgreedTime) {
-  return {
+function epochStateOf(
+  { epoch, hostKeys, hash, clientChangeOf, convert, service }: ExecutionStateOptions,
+  members: Membership,
+  timeOf: () => AgreedTime,
+): EpochState {
+  return new EpochState({
+    epoch,
+    hostKeys,
+    hash,
+    members,
+    clientChangeOf,
     convert: (change: Change): Conversion => convert?.(change, timeOf().pendingCommands) ?? true,
     abandonPreparation: () => service.state.background?.preparation?.abandon(),
-  };
+  });
 }
 
 /** Adapts the final state of an epoch to the next one. `restoredAt` is present if the state is from an export. */
