@@ -12,7 +12,10 @@ interface Received<R> {
   readonly submission: Submission;
 }
 
-/** Passes a reply's certificate to the port, unless the submission admits no further one from that replica. */
+/**
+ * Figure 6 of the DQBFT paper, the client verifies the ExecProof: passes a reply's certificate to the port,
+ * unless the submission admits no further one from that replica.
+ */
 export function startVerification(
   { from, reply, submission }: Received<ProvenReply>,
   port: SessionPort,

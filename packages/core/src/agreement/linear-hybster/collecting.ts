@@ -25,8 +25,8 @@ export class Collecting {
   }
 
   /**
-   * Stores a share of the last accepted view without verifying it. Only the combined certificate is verified,
-   * which is far cheaper than verifying each share.
+   * Figure 6 of the DQBFT paper, CommitSig: stores a share of the last accepted view without verifying it.
+   * Only the combined certificate is verified, which is far cheaper than verifying each share.
    */
   onCommitSig(from: ReplicaId, slot: Slot, vote: Vote): void {
     slot.collecting = true;
@@ -75,8 +75,8 @@ export class Collecting {
   }
 
   /**
-   * Sends the certificate to all peers. If two shares are a quorum, skips the active signers, because they
-   * build the certificate themselves.
+   * Figure 6, Commit: sends the certificate to all peers. If two shares are a quorum, skips the active
+   * signers, because they build the certificate themselves.
    */
   #publish(commit: Certificate): void {
     const { self, faults, port } = this.#context;

@@ -112,9 +112,9 @@ export class ExecutionProofs {
   }
 
   /**
-   * Called after an entry has executed. Signs the root of the results and sends the share to the collector.
-   * `waiting` are the answered requests whose clients may be connected to this replica and not to the
-   * collector.
+   * Figure 6 of the DQBFT paper, ExecSig: signs the root of an executed entry's results, and sends the share
+   * to the collector. `waiting` are the answered requests whose clients may be connected to this replica and
+   * not to the collector.
    */
   onExecuted(delivery: Delivery, execution: Execution, waiting: readonly Answered[] = NO_REQUESTS): void {
     const entry = this.#findOrCreateEntry(delivery.seq, delivery.entry);
@@ -220,7 +220,8 @@ export class ExecutionProofs {
   }
 
   /**
-   * Combines shares once enough match the local result. Before local execution the correct root is unknown.
+   * Figure 6, ExecProof: combines shares once enough match the local result, and sends the proof to all
+   * replicas and to the clients. Before local execution the correct root is unknown.
    */
   #combine(entry: Entry, seq: SequenceNumber, index: number): void {
     const { faults, jobs, port } = this.#options;

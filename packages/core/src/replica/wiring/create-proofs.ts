@@ -34,6 +34,7 @@ export function createProofs(
       new ResultComparison({ faults, port, mayAsk, hasProofs, slotsBefore, executed, lastCalls }),
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
+      // Figure 6 of the DQBFT paper: each client gets one reply, with its results and the proof.
       responder().onProven(proof, answered);
       responder().sendProofToCoordinators(proof, answered);
     },

@@ -95,6 +95,7 @@ export class Ordering<Slot extends TrustedSlot> {
     return this.position.basePrimary === this.context.self;
   }
 
+  /** Figure 6 of the DQBFT paper, Prepare: the primary has its trusted subsystem certify the next slot. */
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
     invariant(this.mayPropose, "only the primary proposes, inside its window");
     const seq = this.nextSlot;
@@ -138,8 +139,8 @@ export class Ordering<Slot extends TrustedSlot> {
     this.position.signerRefused = true;
   }
 
-  // linear-hybster.md 4, onPrepare. Any replica may relay a Prepare, because the primary's certificate
-  // authenticates it.
+  // Figure 6, a backup receives the Prepare (linear-hybster.md 4). Any replica may relay a Prepare, because
+  // the primary's certificate authenticates it.
   onPrepare(from: ReplicaId, proposal: Proposal): void {
     const { value, seq, view } = proposal;
     if (seq <= this.low) return;
@@ -227,7 +228,7 @@ export class Ordering<Slot extends TrustedSlot> {
     this.context.superior.contradicted(known, other);
   }
 
-  /** Sends the Prepare or the vote that this replica's trusted subsystem has certified. */
+  /** Figure 6, Prepare and CommitSig: sends what this replica's trusted subsystem has certified. */
   #onSigned(slot: Slot, result: Certified): void {
     const { proposal } = slot;
     invariant(proposal !== null, "a certified slot must have a proposal");
@@ -280,7 +281,8 @@ export class Ordering<Slot extends TrustedSlot> {
     if (commit !== null) this.onCommit(this.context.self, commit);
   }
 
-  // linear-hybster.md 4, onCommit. A quorum of subsystems certified this value, so it is decided in any view.
+  // Figure 6, a replica receives the Commit (linear-hybster.md 4). A quorum of subsystems certified this
+  // value, so it is decided in any view.
   onCommit(from: ReplicaId, commit: Certificate): void {
     this.#events.established(commit);
     if (commit.view > this.view) this.#events.ahead(commit.view, from);
