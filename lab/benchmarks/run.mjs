@@ -23,7 +23,6 @@ const BENCHMARKS = {
   mirror: ["the lag of a mirror in PostgreSQL beside order entry"],
   "node-versions": ["measures nothing: finds built-ins whose results differ between versions of Node"],
   pages: ["thousands of signed-in pages behind nginx", MANY_CLIENTS],
-  parts: ["the processor time of each part of a replica, with Linux's perf", SOURCES],
   peers: ["puts and gets, compared with etcd or another build"],
   prices: ["operations whose count of work does not match their time or memory"],
   sim: ["the speed at which a large cluster is simulated", ["--max-old-space-size=8000"]],

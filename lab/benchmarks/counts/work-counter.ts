@@ -7,8 +7,8 @@ import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import type { Clients } from "../cluster/clients.ts";
 import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
 import { rounded, sumOf } from "../cluster/statistics.ts";
-import { sourceAt } from "../parts/code-map.ts";
 import type { Load } from "./loads.ts";
+import { sourceAt } from "./source-at.ts";
 import { type FunctionCalls, type Steps, stepsOf } from "./steps.ts";
 
 /** The work of all replicas together. Calls are those of their main threads; the other counts include all threads and the signers. */
