@@ -8,7 +8,7 @@ Write an application:
   dev       run that project's cluster and page, and apply saved edits
 
 Try a cluster:
-  up        run a cluster on this machine, with a page to watch it
+  up        run a cluster here; with --protocol dqpbft it survives an intruder
   call      call a command or query of its service
   data      show its data and its latest calls
   status    show whether it works, and what needs attention

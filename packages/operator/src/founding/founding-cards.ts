@@ -62,7 +62,7 @@ export function readFounder(path: string, member = 0): Founder {
  */
 export function readFounders(paths: readonly string[]): readonly [Founder, ...Founder[]] {
   const [first, ...others] = paths.map((path, member) => readFounder(path, member));
-  if (first === undefined) throw new ConfigurationError("name the member.json of each replica");
+  if (first === undefined) throw new ConfigurationError("name the card of each founder");
   for (const other of others) {
     checkAlike(first, other, "protocol", "--protocol");
     checkAlike(first, other, "scheme", "--certificates");

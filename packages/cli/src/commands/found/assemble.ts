@@ -34,6 +34,7 @@ import { formatPairs, printJson, printLine } from "../../output/print.ts";
 
 const EXAMPLES = `
 Examples:
+  destiny assemble a.card.json b.card.json c.card.json d.card.json --program service/tenders.ts --dir cluster
   destiny assemble a.json b.json c.json --dir cluster
   destiny assemble a.json b.json c.json --dir cluster --program ledger.js --with founders.json --clients clients.txt
   destiny assemble a.json b.json c.json --dir cluster --from backup.destiny --cluster old/client.json
@@ -57,7 +58,7 @@ interface AssembleOptions extends TermsOptions {
 export function assembleCommand(): Command {
   return new Command("assemble")
     .description("make the genesis of a cluster from the cards of its founders, without any secret")
-    .argument("<cards...>", "the member.json of each replica, replica 0 first")
+    .argument("<cards...>", "each founder's card (NAME.card.json or member.json), replica 0 first")
     .requiredOption("--dir <folder>", "where to write genesis.json and client.json; must be new or empty")
     .addOption(nameOption())
     .addOption(

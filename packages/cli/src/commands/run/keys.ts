@@ -51,12 +51,12 @@ Examples:
   destiny keys --dir replica --host a.example.org --founding --protocol dqpbft --organisation Acme
   destiny keys --dir replica --host e.example.org --cluster client.json --organisation Elm     for organisations admit
 
-Run it on the machine that will use the keys. Only member.json leaves that machine: it is public, and the commands that take it
+Run it on the machine that will use the keys. The others get only the card, member.json: it is public, and the commands that take it
 print the same fingerprint. For a new machine the cluster must be running.
 
 With --organisation, the card also names a client, an issuer, a sealing key, an auditor and an administrator. The auditor's key stays in the replica's folder, for the
 backup of destiny install. Move the folder of --keys-dir off the machine: it has client.key, admin.key unless you give --admin, issuer.key unless you give
---issuer or --no-issuer, sealing.key unless you give --sealing-key, and a copy of the card.
+--issuer or --no-issuer, sealing.key unless you give --sealing-key, and a copy of the card, NAME.card.json.
 --organisation together with --origin implies --relay-only.
 
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the

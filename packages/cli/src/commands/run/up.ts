@@ -61,7 +61,8 @@ import { placementOf, wanOption } from "../../wan/wan-option.ts";
 
 const EXAMPLES = `
 Examples:
-  destiny up
+  destiny up --protocol dqpbft              four organisations, of which one may be taken over
+  destiny up                                one organisation, whose replicas may crash
   destiny up --replicas 3 --dir cluster     run it again to restart that cluster with its data
   destiny up --program ledger.js            a service of your own
   destiny up --program ledger.js --watch    each saved edit comes into force, and the data stays

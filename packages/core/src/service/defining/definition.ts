@@ -47,8 +47,9 @@ interface CommonDefinition<
    */
   readonly version?: string | number;
   /**
-   * The release of Destiny whose behaviour this version's functions get. Name the newest, `"0.7"`, which needs
-   * feature level 7. Without a name, a version keeps the behaviour under which it came into force.
+   * The behaviour that this version's functions get, named after the release that introduced it. Name the
+   * newest, `"0.7"`, which needs feature level 7. Without a name, a version keeps the behaviour under which it
+   * came into force.
    */
   readonly rules?: RulesName;
   /** Changes the limit of one call's work. Other clients wait while a call runs. Needs the rules `"0.7"`. */
