@@ -28,3 +28,11 @@ test("how a run takes what happens: dip, gain, standstill, recovery", () => {
   expect(line.throughput).toHaveLength(200);
   expect(reactionOf(line)).toEqual({ before: 100, dip: 70, after: 125, stopped: 0, atEnd: 120 });
 });
+
+test("the lowest second after an event may be the one in which the event falls", () => {
+  const throughput = Array.from({ length: 25 }, (_, second) => ({ 6: 90, 17: 60 })[second] ?? 100);
+  const line = { protocol: "destiny", replicas: 97, throughput, raisedAt: 6.25, killedAt: 17.5 };
+  expect(reactionOf(line)).toMatchObject({ dip: 90, stopped: 60 });
+  // In a short run, the next whole second counts too.
+  expect(reactionOf({ ...line, raisedAt: 14, killedAt: 16.5 }).stopped).toBe(60);
+});

@@ -69,11 +69,14 @@ export function reactionOf({ throughput, raisedAt, killedAt }: Omit<Timeline, "o
   const end = throughput.length;
   const seconds = (from: number, to: number): readonly number[] =>
     throughput.slice(Math.ceil(from), Math.max(Math.ceil(from) + 1, Math.floor(to)));
+  // The second in which an event falls may be the only one that shows its effect.
+  const lowestAfter = (at: number): number =>
+    Math.min(...seconds(Math.floor(at), at), ...seconds(at, at + between * SOON_SHARE));
   return {
     before: meanOf(seconds(raisedAt * START_SHARE, raisedAt)),
-    dip: Math.min(...seconds(raisedAt, raisedAt + between * SOON_SHARE)),
+    dip: lowestAfter(raisedAt),
     after: meanOf(seconds(raisedAt + between * SETTLED_SHARE, killedAt)),
-    stopped: Math.min(...seconds(killedAt, killedAt + between * SOON_SHARE)),
+    stopped: lowestAfter(killedAt),
     atEnd: meanOf(seconds(end - Math.max(1, (end - killedAt) * END_SHARE), end)),
   };
 }
