@@ -82,7 +82,7 @@ const CAUSES: Readonly<Record<string, Cause>> = {
   },
   "uneven-load": {
     reason:
-      "Our RCC and MirBFT propose an empty batch where a replica has no command, whereas the authors' RCC waits for that replica, and Prime has no rounds.",
+      "In large clusters, RCC and MirBFT gain less from any further load, even or uneven. Ours propose an empty batch where a replica has no command, whereas the authors' RCC waits for that replica, and Prime has no rounds.",
     *trial(evidence) {
       const scenario = evidence.scenario({ figure: "fig10", protocol: RCC, replicas: MIDDLE });
       const [waiting] = yield [{ ...scenario, protocol: "rcc-waiting", duration: endOfLoad(scenario) }];

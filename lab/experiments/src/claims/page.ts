@@ -96,7 +96,7 @@ export function claimsPage(verdicts: readonly ClaimResult[], origin: Origin): st
     "# The paper's claims",
     `${originText(origin)} Written by \`destiny claims --markdown\`; not edited by hand.`,
     ...warningsOf(origin).map((warning) => `> **${warning}**`),
-    "[The headline results](results.md) are seven of these claims. The claims differ in weight and " +
+    "[The headline results](results.md) judge seven of these claims by other bounds or runs. The claims differ in weight and " +
       "overlap, so their count says little. A claim passes if everything measured for it is within what is accepted. Where some of it " +
       "was not run, the verdict is about the rest, and says so. The modelled machine takes its bandwidth and the sizes of messages " +
       "from the paper, so the claims marked as inputs confirm nothing. No other constant comes from a claim.",

@@ -86,7 +86,9 @@ export function restrictedTo(specification: Specification, { protocols, sizes }:
   if (sizes === undefined) return chosen;
   const known = sizesOf(specification);
   if (!sizes.some((size) => known.includes(size)))
-    throw new ConfigurationError(`no clusters of ${sizes.join(", ")} here, only of ${known.join(", ")}`);
+    throw new ConfigurationError(
+      `no clusters of ${sizes.join(", ")} here: give --replicas one of ${known.join(", ")}`,
+    );
   const within = (size: number): boolean => sizes.includes(size);
   switch (chosen.kind) {
     case "sweep": {

@@ -51,7 +51,7 @@ function killCourse(specification: TimelineSpecification, protocol: string): Cou
   );
   return {
     protocol,
-    label: `${shownAs(protocol).label}, N = ${cluster.replicas}, ${moments} kills`,
+    label: `${shownAs(protocol).label}, N = ${cluster.replicas}, ${moments} ${moments === 1 ? "kill" : "kills"}`,
     weight: (cluster.replicas * (from + watched)) / SECOND,
     expectedRuns: moments,
     next: (outcomeOf) => scenarios.filter((scenario) => outcomeOf(scenario) === undefined),

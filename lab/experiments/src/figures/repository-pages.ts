@@ -28,11 +28,11 @@ export function manualPages(findings: Findings, readme: string): Record<string, 
 function summaryOf({ main }: Findings): string {
   const ratio = (claim: number, view: "paper" | "strongest"): string =>
     main[claim]?.[view].sizes.at(-1)?.value?.toFixed(1) ?? "?";
-  return `Compared as in the paper, 301 replicas reproduce its throughput: Destiny has ${ratio(0, "paper")} times that of
-RCC, MirBFT and Dispel, and ${ratio(2, "paper")} times that of DQSBFT with equally many clients. Against the
-strongest baselines these ratios fall to ${ratio(0, "strongest")} and ${ratio(2, "strongest")}, and the 70 % lower latency than DQSBFT's is
-not reproduced. The cause is that most of Destiny's lead comes from not sending votes from all to
-all, which DQSBFT and RCC over SBFT avoid too.`;
+  return `Compared as in the paper, 301 replicas reproduce its throughput: at the loads that were run, Destiny
+has ${ratio(0, "paper")} times the best of RCC, MirBFT and Dispel, and ${ratio(2, "paper")} times that of DQSBFT with equally many
+clients. Against RCC over SBFT and at DQSBFT's own peak, these ratios fall to at most ${ratio(0, "strongest")} and to
+${ratio(2, "strongest")}, because those two also send no votes from all to all. The 70 % lower latency than DQSBFT's is
+not reproduced, unless DQSBFT is overloaded.`;
 }
 
 /**

@@ -27,3 +27,12 @@ test("one page shows the figures that there are, and each claim with its verdict
   expect(document.querySelector("h2")?.id).toBe("results");
   expect(document.querySelectorAll("tr.pass, tr.fail, tr.not-yet")).toHaveLength(46);
 });
+
+test("a page without a measured main claim says so, and begins with the figures", () => {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-figures-"));
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  cpSync(join(EXPERIMENTS, "fig2"), join(folder, "fig2"), { recursive: true });
+  const { document } = parseHTML(readFileSync(writeWebPage(folder, findingsFrom(folder, [])), "utf8"));
+  expect(document.querySelector("h1 + p + p")?.textContent).toContain("decide none of the main claims");
+  expect(document.querySelector("h2")?.textContent).toBe("Figures");
+});

@@ -7,6 +7,8 @@ import { originText, warningsOf } from "./origin.ts";
 import { escaped, type Table } from "./report.ts";
 
 const PAGE_TITLE = "The paper's evaluation, simulated";
+const NO_RESULTS =
+  "These records decide none of the main claims, which need the paper's cluster sizes. In small clusters, votes from all to all cost less than Destiny's certificates.";
 const TITLE = /^# (.*)$/m;
 const DRAWING = /^!\[(.*)\]\((.*)\)$/gm;
 /** The title of a page's first table, its note if it has one, and its rows. */
@@ -65,9 +67,14 @@ function resultsSection(findings: Findings): string[] {
   const figure = ({ headings, rows }: Table): string =>
     `<figure><table>\n<tr>${cells("th", headings)}</tr>\n${rows.map((row) => `<tr>${cells("td", row)}</tr>`).join("\n")}\n</table></figure>`;
   const paragraphs = (texts: readonly string[]): string[] => texts.map((text) => `<p>${escaped(text)}</p>`);
-  return [
+  const origin = [
     ...paragraphs([originText(findings.origin)]),
     ...warningsOf(findings.origin).map((text) => `<p class="warning">${escaped(text)}</p>`),
+  ];
+  if (findings.headlines.every(({ verdict }) => verdict === "not measured"))
+    return [...origin, ...paragraphs([NO_RESULTS])];
+  return [
+    ...origin,
     `<h2 id="results">${summary.title}</h2>`,
     figure(summary),
     ...paragraphs(TERMS),
