@@ -20,6 +20,7 @@ const HANG_MILLIS = 1_200_000;
 /** The version that the package has itself, so that npm installs one copy. */
 const ZOD = `zod@${JSON.parse(readFileSync(join(ROOT, "package.json"), "utf8")).dependencies.zod}`;
 const TYPESCRIPT = ["--import", "destiny/typescript"];
+const DESTINY = "node_modules/.bin/destiny";
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-package-"));
 const clone = join(folder, "clone");
@@ -52,35 +53,54 @@ function writeProgram(path: string): void {
   writeFileSync(join(path, "client.cjs"), `(async () => {\n${common}})();\n`);
 }
 
-/** Starts three replicas of the ledger with a version of Node, runs the client as both kinds of module, and stops them. */
-async function runProgram(path: string, node: string): Promise<void> {
+/** Runs `steps` while `destiny up` serves with these options, and then stops the cluster. */
+async function whileUp(
+  path: string,
+  node: string,
+  options: string[],
+  steps: () => Promise<void>,
+): Promise<void> {
   const version = (await run(path, node, "--version")).trim();
   rmSync(join(path, "cluster"), { recursive: true, force: true });
-  const destiny = join(path, "node_modules/.bin/destiny");
-  for (const key of ["alice.key", "bob.key"]) rmSync(join(path, key), { force: true });
-  const alice = (await run(path, node, destiny, "key", "new", "alice.key")).trim();
-  await run(path, node, destiny, "key", "new", "bob.key");
-  writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
-  const up = new Program(path, [
-    ...[node, destiny, "up", "--watch"],
-    ...["--replicas", "3", "--dir", "cluster", "--program", "ledger.ts", "--with", "balances.json"],
-  ]);
+  const up = new Program(path, [node, join(path, DESTINY), "up", "--dir", "cluster", ...options]);
   const isReady = (): boolean => {
     if (up.child.exitCode !== null) throw new Error(up.output);
     return up.output.includes("Ctrl-C stops");
   };
   try {
     await timed(`destiny up on Node ${version}`, () => until("the cluster answers", isReady, HANG_MILLIS));
+    await steps();
+  } finally {
+    up.child.kill("SIGINT");
+    await up.end();
+  }
+}
+
+function runReadmeExample(path: string): Promise<void> {
+  for (const name of ["invoices.ts", "bank.ts"]) writeFileSync(join(path, name), shown("README.md", name));
+  const bank = (): Promise<string> => run(path, process.execPath, ...TYPESCRIPT, "bank.ts");
+  return whileUp(path, process.execPath, ["--protocol", "dqpbft", "--program", "invoices.ts"], async () => {
+    expect(await bank()).toBe("financed\n");
+    expect(await bank()).toBe("INV-17 is already financed\n");
+  });
+}
+
+/** Starts three replicas of the ledger with a version of Node, runs the client as both kinds of module, and stops them. */
+async function runProgram(path: string, node: string): Promise<void> {
+  const destiny = join(path, DESTINY);
+  for (const key of ["alice.key", "bob.key"]) rmSync(join(path, key), { force: true });
+  const alice = (await run(path, node, destiny, "key", "new", "alice.key")).trim();
+  await run(path, node, destiny, "key", "new", "bob.key");
+  writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
+  const options = ["--watch", "--replicas", "3", "--program", "ledger.ts", "--with", "balances.json"];
+  await whileUp(path, node, options, async () => {
     const told = await timed("client.ts", () => run(path, node, ...TYPESCRIPT, "client.ts"));
     expect(told).toBe("alice has 70 left\n");
     // Native code makes a client faster; it needs none.
     expect(await run(path, node, "--no-addons", ...TYPESCRIPT, "client.cjs")).toContain(
       "alice has 40 left\n",
     );
-  } finally {
-    up.child.kill("SIGINT");
-    await up.end();
-  }
+  });
 }
 
 function packedFile(): string {
@@ -94,6 +114,8 @@ beforeAll(async () => {
   await timed("npm install of the tarball", () => run(installed, "npm", "install", packedFile(), ZOD));
 }, HANG_MILLIS);
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
+
+test("the README's example runs with the installed package", () => runReadmeExample(installed), HANG_MILLIS);
 
 test(
   "from a clean clone to three replicas of one's own service",
@@ -231,6 +253,7 @@ test(
     const filesOf = (home: string): readonly string[] =>
       readdirSync(join(home, "node_modules/destiny"), { recursive: true }).map(String).sort();
     expect(filesOf(path)).toEqual(filesOf(installed));
+    await runReadmeExample(path);
     await runProgram(path, process.execPath);
   },
   HANG_MILLIS,
