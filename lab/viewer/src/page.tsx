@@ -1,18 +1,20 @@
 import { chainOfWaits } from "@destiny/simulator/recording/chain-of-waits";
 import type { RecordedViolation } from "@destiny/simulator/recording/format";
 import type { JSX } from "preact";
-import { useMemo } from "preact/hooks";
+import { useLayoutEffect, useMemo } from "preact/hooks";
 import { Diagram } from "./diagram.tsx";
 import { Legend } from "./legend.tsx";
 import { type Model, spanOf } from "./model/model.ts";
-import { sceneOf } from "./model/scene.ts";
+import { type Scene, sceneOf } from "./model/scene.ts";
+import { panned, zoomed } from "./model/span.ts";
 import { Overview } from "./overview.tsx";
 import { Details } from "./panels/details.tsx";
 import { Lists } from "./panels/lists.tsx";
 import { Toolbar } from "./toolbar.tsx";
-import { useKeys } from "./use-keys.ts";
 import { type Actions, useSelection } from "./use-selection.ts";
 import { count, moment } from "./words.ts";
+
+const PAN_SHARE = 0.2;
 
 /** The whole page. Parts that do not depend on the span are kept, so that a pan or a zoom only draws the diagram. */
 export function Page({ model }: { readonly model: Model }): JSX.Element {
@@ -107,4 +109,35 @@ function Violation({ model, violation, selected, actions }: ViolationProps): JSX
       </ol>
     </section>
   );
+}
+
+/** Lets keys step, zoom and pan. W, A, S and D work as in Perfetto. */
+function useKeys(scene: Scene, actions: Actions): void {
+  useLayoutEffect(() => {
+    const zoomIn = (): void => actions.move((span) => zoomed(span, 2 / 3));
+    const zoomOut = (): void => actions.move((span) => zoomed(span, 3 / 2));
+    const keys: Readonly<Record<string, () => void>> = {
+      w: zoomIn,
+      "+": zoomIn,
+      "=": zoomIn,
+      s: zoomOut,
+      "-": zoomOut,
+      a: () => actions.move((span) => panned(span, -PAN_SHARE)),
+      d: () => actions.move((span) => panned(span, PAN_SHARE)),
+      0: () => actions.move(() => scene.model.whole),
+      arrowright: () => actions.step(scene, 1),
+      arrowleft: () => actions.step(scene, -1),
+      escape: () => actions.select(null),
+    };
+    const onKey = (event: KeyboardEvent): void => {
+      const action = keys[event.key.toLowerCase()];
+      if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+      // Escape closes an open list first.
+      if (event.key === "Escape" && document.querySelector(":popover-open") !== null) return;
+      event.preventDefault();
+      action();
+    };
+    addEventListener("keydown", onKey);
+    return () => removeEventListener("keydown", onKey);
+  }, [scene, actions]);
 }

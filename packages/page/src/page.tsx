@@ -2,8 +2,9 @@ import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { clusterView } from "@destiny/node/live/cluster-view";
 import { epochNumberOf, ownMemberOf } from "@destiny/node/live/epoch-of-status";
 import type { LiveReport } from "@destiny/node/live/live-report";
+import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { JSX } from "preact";
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { CallForm } from "./call-form.tsx";
 import { Charts } from "./charts.tsx";
 import { Data } from "./data/data.tsx";
@@ -15,10 +16,12 @@ import { Links } from "./links.tsx";
 import { Log } from "./log.tsx";
 import { Replicas } from "./replicas.tsx";
 import { seriesOf } from "./series.ts";
-import { key, type OrderPosition } from "./server.ts";
-import { Survival } from "./survival.tsx";
-import { useLive } from "./use-live.ts";
-import { useService } from "./use-service.ts";
+import { fetchLive, fetchService, key, type OrderPosition } from "./server.ts";
+
+const LIVE_PERIOD_MILLIS = 1_000;
+
+/** An edit or an upgrade may bring other commands into force while the page is open. */
+const SERVICE_PERIOD_MILLIS = 1_000;
 
 export function Page(): JSX.Element {
   const { report, lostSince } = useLive();
@@ -159,4 +162,87 @@ function Empty({ lost }: { readonly lost: JSX.Element | false }): JSX.Element {
       <main>{lost || <p role="status">Asking the replicas …</p>}</main>
     </>
   );
+}
+
+/** What the cluster survives, and how to get a cluster that survives more. */
+function Survival({ report }: { readonly report: LiveReport }): JSX.Element {
+  const { survives, advice, f } = report.cluster;
+  const statuses = report.replicas.map(({ status }) => status);
+  const warning = powerWarningOf(statuses, f);
+  return (
+    <div class="survival">
+      <p>
+        {survives} <span class="hint">{advice}</span>
+      </p>
+      {warning !== null && <p class="notice">{warning}</p>}
+    </div>
+  );
+}
+
+/**
+ * The latest report, and since when the server has not answered (in milliseconds since 1970), or null while
+ * it does.
+ */
+interface Live {
+  readonly report: LiveReport | null;
+  readonly lostSince: number | null;
+}
+
+/** Asks every second, unless nobody looks. */
+function useLive(): Live {
+  const [live, setLive] = useState<Live>({ report: null, lostSince: null });
+  useEffect(() => {
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let ended = false;
+    const ask = async (): Promise<void> => {
+      try {
+        const report = await fetchLive();
+        setLive({ report, lostSince: null });
+      } catch {
+        setLive((before) => ({ report: before.report, lostSince: before.lostSince ?? Date.now() }));
+      }
+      if (!ended && !document.hidden) timer = setTimeout(ask, LIVE_PERIOD_MILLIS);
+    };
+    const onVisible = (): void => {
+      clearTimeout(timer);
+      if (!document.hidden) void ask();
+    };
+    document.addEventListener("visibilitychange", onVisible);
+    void ask();
+    return () => {
+      ended = true;
+      clearTimeout(timer);
+      document.removeEventListener("visibilitychange", onVisible);
+    };
+  }, []);
+  return live;
+}
+
+/**
+ * The description of the cluster's own service. Null until the server has answered, and if the description is
+ * not wanted.
+ */
+function useService(isWanted: boolean): ServiceFacts | null {
+  const [service, setService] = useState<ServiceFacts | null>(null);
+  useEffect(() => {
+    if (!isWanted) return;
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    let isOver = false;
+    const ask = async (): Promise<void> => {
+      const found = await fetchService().catch(() => null);
+      if (isOver) return;
+      if (found !== null)
+        setService((known) => (JSON.stringify(known) === JSON.stringify(found) ? known : found));
+      timer = setTimeout(ask, SERVICE_PERIOD_MILLIS);
+    };
+    void ask();
+    return () => {
+      isOver = true;
+      clearTimeout(timer);
+    };
+  }, [isWanted]);
+  useEffect(() => {
+    if (service !== null) document.title = `${service.name} ${service.version} · Destiny`;
+  }, [service]);
+  return service;
 }

@@ -1,6 +1,8 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { type ClientRead, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { CertifiedRead } from "@destiny/core/wire/clients/client-reads";
+import { decodeBundle, encodeBundle } from "@destiny/core/wire/clients/unanimous-reads";
 import { LyingServers } from "../byzantine/lying-servers.ts";
 import { EpochCluster } from "../epochs/cluster.ts";
 import type { EpochHarness } from "../epochs/epoch-harness.ts";
@@ -8,6 +10,7 @@ import { applyMachineFaults } from "../epochs/machine-faults.ts";
 import { Operator } from "../epochs/operator.ts";
 import { describeMachines, healMachines, watchEpoch } from "../epochs/run-with-changes.ts";
 import { Saboteurs } from "../epochs/sabotage.ts";
+import type { Harness } from "../harness/harness.ts";
 import { type OracleName, Violation } from "../oracles/violation.ts";
 import { boundOf } from "../run/recovery.ts";
 import { countEpoch, findingIn, type RunOptions, type RunResult } from "../run/run.ts";
@@ -15,7 +18,6 @@ import { Tally } from "../run/tally.ts";
 import { AccountsWorkload } from "./accounts-workload.ts";
 import { DirectedWorkload } from "./directed/directed-workload.ts";
 import { countAudiences } from "./live/subscriber.ts";
-import { gatherReads } from "./long-turns.ts";
 import { lieToReaders } from "./read-lies.ts";
 import { Stage } from "./stage.ts";
 import { storeWorkload } from "./store/store-workload.ts";
@@ -31,6 +33,11 @@ const WORKLOADS: readonly (() => Workload)[] = [
   () => new AccountsWorkload(),
 ];
 const LOOK_MICROS: Micros = 200_000;
+
+/** Callers are few, so only a long turn of the event loop brings their reads together. */
+const TURN_MICROS = 40_000;
+/** The seeds with long turns. */
+const LONG_TURN_SEEDS = { period: 7, first: 0 };
 
 /** Plays a plan whose callers run the shipped client and gateway, and judges what they were told. */
 export async function runWithCallers(
@@ -98,4 +105,29 @@ function applyFaults(cluster: EpochCluster, operator: Operator, workload: Worklo
   applyMachineFaults(cluster, () => operator.isDone);
   open(cluster.newest);
   cluster.epochListeners.push(open);
+}
+
+/** A read of the same queries under another nonce, whose answer nobody takes. */
+function neighbourOf(read: ClientRead): ClientRead {
+  const bundle = decodeBundle(read.request);
+  const nonce = bundle.nonce.map((byte) => byte ^ 1);
+  return { ...read, request: encodeBundle({ ...bundle, nonce }), reply() {} };
+}
+
+/** In some seeds, the replicas take reads without a slot at the end of long turns, so that these share trees. */
+function gatherReads(harness: Harness, tally: Tally): void {
+  if (harness.plan.seed % LONG_TURN_SEEDS.period !== LONG_TURN_SEEDS.first) return;
+  for (const self of harness.replicas) {
+    const gathered: ClientRead[] = [];
+    const endTurn = (): void => {
+      const together = gathered.splice(0).flatMap((read) => [neighbourOf(read), read]);
+      if (!harness.serves(self)) return;
+      tally.add("reads that arrived together", together.length);
+      harness.step(self, ({ reads }) => reads.openUnanimous(together));
+    };
+    harness.falseReads.set(self, (read) => {
+      if (read.topic !== ReadTopic.Unanimous) harness.read(self, read);
+      else if (gathered.push(read) === 1) harness.world.engine.after(TURN_MICROS, endTurn);
+    });
+  }
 }

@@ -1,24 +1,29 @@
-import type { InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Digest, InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
+import type { Request } from "@destiny/core/wire/clients/request";
 import { digestOfChange } from "@destiny/core/wire/members/change";
 import { type Handover, HandoverShare, handoverClaim } from "@destiny/core/wire/members/handover";
+import { readyOf } from "@destiny/core/wire/members/ready";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
+import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
+import { Forward } from "@destiny/core/wire/peers/forward";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { StateDigests, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Trust } from "@destiny/simulator/trust/trust";
+import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { copied } from "../byzantine/mutation.ts";
 import type { Observer } from "../harness/observer.ts";
 import { demand } from "../oracles/violation.ts";
 import type { Sabotage } from "../plan/epoch-decisions.ts";
 import { oneOf } from "../plan/plan.ts";
+import type { Tally } from "../run/tally.ts";
 import type { EpochCluster } from "./cluster.ts";
 import { descriptionOf, encodeDescription } from "./description.ts";
 import { Drafts } from "./drafts.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 import { lieAboutTheEnd, replayReady } from "./lies.ts";
-import { ReadyCensor } from "./ready-censor.ts";
 
 const WITHHELD = [StatePages, StateDigests, Anchor, HandoverShare];
 /** The frames of an epoch that are kept for the next one, and how many of them are replayed there. */
@@ -179,4 +184,43 @@ function signed(handover: Handover, trust: Trust): Handover {
     ...handover,
     aggregate: present((result.type === "combined" && result.aggregate) || undefined, "a certificate"),
   };
+}
+
+/**
+ * Lets faulty replicas propose no `Ready` for a change. In its place they propose a genuine request of an
+ * earlier epoch under the same host key, whose timestamp is at least as high, so that the `Ready` seems to be
+ * served.
+ */
+class ReadyCensor {
+  readonly #tally: Tally;
+  /** By host key: the `Ready` or the reading with the highest timestamp in the epochs so far. */
+  readonly #highest = new Map<Digest, Request>();
+
+  constructor(tally: Tally) {
+    this.#tally = tally;
+  }
+
+  /** To be called for each epoch, before its replicas start. */
+  enter(harness: EpochHarness, censors: readonly ReplicaId[]): void {
+    const earlier = new Map(this.#highest);
+    for (const self of censors)
+      harness.censors.set(self, (batch) => {
+        const requests = requestsOf(batch, valueHash).flatMap((each) => this.#inPlaceOf(each, earlier));
+        return encodeBatch(requests, valueHash);
+      });
+    harness.departures.push((_host, effect) => {
+      if (!("message" in effect && effect.message instanceof Forward)) return;
+      const { request } = effect.message;
+      const isHigher = request.timestamp > (this.#highest.get(request.client)?.timestamp ?? 0);
+      if (isHigher && request.valid === true) this.#highest.set(request.client, request);
+    });
+  }
+
+  #inPlaceOf(request: Request, earlier: ReadonlyMap<Digest, Request>): Request[] {
+    if ((readyOf(request)?.serial ?? 0) === 0) return [request];
+    const old = earlier.get(request.client);
+    const replaces = old !== undefined && old.timestamp >= request.timestamp;
+    this.#tally.fault(replaces ? "old request in place of Ready" : "censored Ready");
+    return replaces ? [old] : [];
+  }
 }

@@ -3,12 +3,30 @@ import type { RoleUse, RunResult } from "../run/run-result.ts";
 import { COMPARED_SHARE, latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
 import type { Line } from "../statistics/line.ts";
 import type { Spread } from "../statistics/numbers.ts";
-import { equalThroughputDrawings, LEVELS } from "./equal-figure.ts";
-import { type Report, significant, type Table } from "./report.ts";
-import { type Axis, byProtocol, loadsDrawing, peaksDrawing } from "./sweep-figure.ts";
+import { drawing, lineMarks, type Panel } from "./canvas.ts";
+import { latencyAxis } from "./latency-axis.ts";
+import { type Drawing, type Report, significant, type Table } from "./report.ts";
+import {
+  type Axis,
+  axisOf,
+  byProtocol,
+  legendOf,
+  loadsDrawing,
+  peaksDrawing,
+  seriesOf,
+} from "./sweep-figure.ts";
 
 const KILO = 1_000;
 const PERCENT = 100;
+
+/**
+ * Commands per second at which all protocols are compared. One primary reaches the first, and the second in
+ * small clusters.
+ */
+const LEVELS: readonly number[] = [10_000, 50_000, 150_000];
+
+const EQUAL_THROUGHPUT_NOTE =
+  "A protocol has no point where it does not reach the throughput, or where no load was low enough.";
 
 /** What a sweep is called and what it varies. */
 export interface SweepTitle {
@@ -184,4 +202,35 @@ function loads(lines: readonly Line[]): Table {
       ]),
     ),
   };
+}
+
+/**
+ * Latency against what the figure varies, a panel for each throughput. No drawing if no sweep shows any of
+ * them.
+ */
+function equalThroughputDrawings(lines: readonly Line[], axis: Axis, stamp: string): Drawing[] {
+  const ordered = [...lines].sort((a, b) => a[axis.of] - b[axis.of]);
+  const rows = LEVELS.flatMap((level) =>
+    ordered.flatMap((line) => {
+      const { protocol } = line;
+      const latency = latencyOf(line, level);
+      if (latency === undefined) return [];
+      const title = `${shownAs(protocol).label}: ${significant(latency)} ms at ${level / KILO} ktx/s`;
+      return { protocol, level, setting: line[axis.of], latency, title };
+    }),
+  );
+  const { shown, y, notes } = latencyAxis(rows, ({ latency }) => [latency]);
+  const panels = LEVELS.filter((level) => shown.some((row) => row.level === level)).map(
+    (level): Panel => ({
+      title: `Latency at ${level / KILO} ktx/s`,
+      x: axisOf(lines, axis),
+      y,
+      marks: byProtocol(shown.filter((row) => row.level === level)).flatMap(([protocol, own]) =>
+        lineMarks(own, seriesOf(protocol), { x: "setting", y: "latency", title: "title" }),
+      ),
+    }),
+  );
+  if (panels.length === 0) return [];
+  const svg = drawing(panels, legendOf(shown), { stamp, notes: [EQUAL_THROUGHPUT_NOTE, ...notes] });
+  return [{ file: "equal-throughput.svg", caption: "Latency at equal throughput", svg }];
 }

@@ -2,10 +2,10 @@ import * as Plot from "@observablehq/plot";
 import { shownAs } from "../experiments/protocols.ts";
 import { loadOf } from "../experiments/scenarios.ts";
 import type { RunResult } from "../run/run-result.ts";
-import { isKillAlone, outagesOf } from "../statistics/outages.ts";
+import { medianOf } from "../statistics/numbers.ts";
+import { isKillAlone, type Outages, outagesOf } from "../statistics/outages.ts";
 import { reactionOf, type Timeline, timelinesOf } from "../statistics/timeline.ts";
 import { drawing, type Panel } from "./canvas.ts";
-import { outagePanels, outageTable } from "./outage-figure.ts";
 import { type Report, significant, type Table } from "./report.ts";
 import { byProtocol, legendOf, seriesOf } from "./sweep-figure.ts";
 
@@ -15,6 +15,8 @@ const NOTES = [
   "(a) The load is doubled in all regions but one. (b) One replica is killed. Times are as simulated; the paper has (a) at 50 s and (b) at 140 s.",
   "A line shows one kill at one moment. A line without a dip at (b) does not show that the protocol is immune: compare the kills at many moments.",
 ];
+
+const MILLIS_PER_SECOND = 1_000;
 
 /** Figure 10, in the seconds of the runs. */
 export function timelineReport(outcomes: readonly RunResult[], stamp: string): Omit<Report, "notes"> {
@@ -111,4 +113,51 @@ function panelOf(timelines: readonly Timeline[], size: number): Panel {
       ...marks,
     ],
   };
+}
+
+/** A panel for each size of cluster, with a dot for each kill. */
+function outagePanels(outages: readonly Outages[]): Panel[] {
+  const sizes = [...new Set(outages.map(({ replicas }) => replicas))].sort((a, b) => b - a);
+  return sizes.map((size): Panel => {
+    const here = byProtocol(outages.filter(({ replicas }) => replicas === size));
+    const rows = here.flatMap(([{ label, colour }, own]) =>
+      own.flatMap(({ pausesMs }) => pausesMs.map((ms) => ({ label, colour, pause: ms / MILLIS_PER_SECOND }))),
+    );
+    return {
+      title: `N = ${size}: kills at many moments, a dot each`,
+      x: { label: "longest time without an answer (s)", zero: true, nice: true, inset: 8 },
+      y: { label: null, domain: here.map(([{ label }]) => label) },
+      marginLeft: 110,
+      marks: [Plot.dot(rows, { x: "pause", y: "label", fill: "colour", fillOpacity: 0.5, r: 4 })],
+    };
+  });
+}
+
+/** What kills at many moments cost. */
+function outageTable(outages: readonly Outages[]): Table {
+  return {
+    title: "One replica killed, at many moments",
+    headings: [
+      "N",
+      "protocol",
+      "kills",
+      "no answer for, ms: median",
+      "longest",
+      "each",
+      "throughput lost, s: median",
+      "most",
+    ],
+    rows: byProtocol(outages)
+      .flatMap(([, own]) => own)
+      .map(({ protocol, replicas, pausesMs, lostSeconds }) => [
+        ...[replicas, shownAs(protocol).label, pausesMs.length],
+        ...medianAndMost(pausesMs),
+        pausesMs.map(Math.round).join(" "),
+        ...medianAndMost(lostSeconds),
+      ]),
+  };
+}
+
+function medianAndMost(values: readonly number[]): number[] {
+  return [medianOf(values), Math.max(...values)].map((value) => significant(value));
 }

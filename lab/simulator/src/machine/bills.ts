@@ -1,13 +1,15 @@
 import { MESSAGES } from "@destiny/core/frames";
+import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
-import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
-import type { ReplicaSet } from "@destiny/core/kernel/replica-set";
+import { DIGEST_BYTES, type InstanceId, type ReplicaId } from "@destiny/core/kernel/ids";
+import { ReplicaSet } from "@destiny/core/kernel/replica-set";
 import type { CertificateCheck, Check, IdentityCheck } from "@destiny/core/wire/check";
-import { schemeOf } from "@destiny/core/wire/claim";
+import { schemeOf, statementOf } from "@destiny/core/wire/claim";
 import { type Message, Proposal, Vote } from "@destiny/core/wire/peers/messages";
+import type { Preamble } from "@destiny/core/wire/statement";
+import { fastDigest } from "../trust/fast-digest.ts";
 import type { ModelledSizes } from "./modelled-sizes.ts";
 import type { PriceList, Quantity, Tariff } from "./tariff.ts";
-import { VerifiedClaims } from "./verified-claims.ts";
 
 /**
  * Microseconds of the event loop (`loop`), of a worker that the loop waits for (`before`), and of a worker
@@ -59,6 +61,10 @@ export interface BillsOptions {
 }
 
 const NOTHING: Quantity = { bytes: 0, requests: 0, commands: 0, shares: 0, receivers: 0 };
+
+/** The capacity of a real replica's cache (`verifier.ts` of the node). */
+const CLAIMS_MAX = 4_096;
+const PREAMBLE: Preamble = { cluster: "\0".repeat(DIGEST_BYTES), configuration: 0 };
 
 /**
  * Prices messages by their contents and by the checks that their protocol lists, so that the same prices
@@ -210,4 +216,28 @@ function add(sum: Amounts, tariff: Tariff, quantity: Quantity, times: number): v
   sum.loop += times * tariff.loop.of(quantity);
   sum.before += times * tariff.before.of(quantity);
   sum.beside += times * tariff.beside.of(quantity);
+}
+
+/**
+ * Models the caches of verified signatures and certificates of all replicas of a cluster. Without these
+ * caches, every retransmission would cost a verification, and a busy cluster could collapse under its own
+ * repairs.
+ */
+class VerifiedClaims {
+  readonly #verifiers = new BoundedMap<string, ReplicaSet>(CLAIMS_MAX);
+
+  /**
+   * The replicas that have already passed this check. All certificates of one claim count as equal, like
+   * threshold signatures.
+   */
+  verifiersOf(check: IdentityCheck | CertificateCheck): ReplicaSet {
+    const signer = check.type === "identity" ? check.signer : "";
+    const key = `${fastDigest(statementOf(check.claim, PREAMBLE, fastDigest))}${signer}`;
+    let verifiers = this.#verifiers.get(key);
+    if (verifiers === undefined) {
+      verifiers = new ReplicaSet();
+      this.#verifiers.set(key, verifiers);
+    }
+    return verifiers;
+  }
 }

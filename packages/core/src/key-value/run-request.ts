@@ -1,12 +1,13 @@
 import type { Invocation } from "../service/interface/invocation.ts";
 import { MalformedOperation } from "../service/interface/service.ts";
+import { VALUE_BYTES_MAX } from "../service/storage/entries.ts";
 import type { Entries } from "../state-tree/state-tree.ts";
 import { isUtf8 } from "../wire/utf8.ts";
 import { deleteKeysOf } from "./large-deletions.ts";
 import { type Lease, leaseNotFound } from "./leases.ts";
-import { checkOldLibraryReads } from "./old-libraries.ts";
+import { StoreRefusal } from "./refusal.ts";
 import { encodeRequest, isLeaseCheck, type LeaseCheck, onlyReads, type StoreRequest } from "./requests.ts";
-import { encodeResult, type LeaseResult, type StoreResult } from "./results.ts";
+import { encodeResult, type LeaseResult, type StepResult, type Stored, type StoreResult } from "./results.ts";
 import { type RequestCaller, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
 
@@ -156,4 +157,21 @@ function scheduleExpiry(draft: StoreDraft, lease: Lease, invocation: Invocation)
 
 function resultOf({ id, ttlMillis, expiresAt }: Lease, now: number): LeaseResult {
   return { type: "lease", lease: id, ttlMillis, remainingMillis: Math.max(0, expiresAt - now), keys: [] };
+}
+
+/** Throws a {@link StoreRefusal} if a library before 0.5.0 cannot decode the result. */
+function checkOldLibraryReads(result: StoreResult): void {
+  if (result.type !== "transaction") return;
+  const large = result.results.flatMap(storedIn).find(({ value }) => value.length > VALUE_BYTES_MAX);
+  if (large === undefined) return;
+  throw new StoreRefusal(
+    "LIMIT_EXCEEDED",
+    `a value has ${large.value.length} bytes, and this version of Destiny reads at most ${VALUE_BYTES_MAX}: ` +
+      "upgrade the library or gateway to 0.5.0 or later",
+  );
+}
+
+function storedIn(step: StepResult): readonly Stored[] {
+  if (step.type === "range") return step.entries;
+  return step.type === "get" && step.stored !== null ? [step.stored] : [];
 }

@@ -1,20 +1,50 @@
 import type { Rules } from "../kernel/rules.ts";
+import { unlessFailing } from "../kernel/thrown.ts";
+import { OperationKind } from "../service/interface/operation.ts";
 import type { Service } from "../service/interface/service.ts";
-import type { CommandSteps, KeptHistory, ServiceTraits } from "../service/interface/service-traits.ts";
+import type {
+  CommandSteps,
+  KeptHistory,
+  ReadRevisions,
+  ServiceTraits,
+} from "../service/interface/service-traits.ts";
 import { RESERVED } from "../service/storage/entries.ts";
 import { PagedMap } from "../service/storage/paged-map.ts";
+import { KEYS_AHEAD_MAX } from "../state-tree/read-ahead.ts";
+import type { Request } from "../wire/clients/request.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { unlessMalformed } from "../wire/reader.ts";
-import { isUtf8 } from "../wire/utf8.ts";
+import { encodeUtf8, isUtf8 } from "../wire/utf8.ts";
+import { contains, type Interval, intervalOf } from "./bytes.ts";
 import { pastChangesOf } from "./etcd/past-changes.ts";
-import { decodeEtcdRequest, ETCD_TAG, etcdTypeOf } from "./etcd/requests.ts";
+import {
+  decodeEtcdRequest,
+  ETCD_TAG,
+  type EtcdRequest,
+  type EtcdStep,
+  etcdTypeOf,
+  isEtcdRequest,
+} from "./etcd/requests.ts";
 import { KeyValue } from "./key-value.ts";
 import { DELETION_LIMITS, LEASE_LIMITS } from "./limits.ts";
-import { namedKeys } from "./named-keys.ts";
 import { DELETION_KEY, DELETION_STEP_TAG } from "./pending-deletion.ts";
-import { storeRevisions } from "./read-revisions.ts";
-import { decodeRequest, encodeRequest } from "./requests.ts";
+import { decodePlain } from "./plain-operations.ts";
+import {
+  decodeRequest,
+  encodeRequest,
+  isStoreRequest,
+  isTransactionRequest,
+  type TransactionRequest,
+} from "./requests.ts";
+import { RevisionKind, setRevision } from "./result-revisions.ts";
 import { StoreDraft } from "./store-draft.ts";
+
+const KINDS_WITH_KEYS: readonly unknown[] = [OperationKind.Command, OperationKind.Query, OperationKind.Read];
+/** Decoding ahead counts as no client's work, so it ends after this many operations, however few keys they name. */
+const OPERATIONS_AHEAD_MAX = KEYS_AHEAD_MAX;
+
+/** The tag of a transaction's result, and its offset in a result of etcd's API. */
+const TRANSACTION = { tag: 0, etcdOffset: 6 };
 
 /** The traits in which the store differs from other services. */
 export function storeTraits(service: Service, rules: Rules): Partial<ServiceTraits> {
@@ -89,4 +119,80 @@ function earlyCheckOf(scheduled: Uint8Array, type: "expireNow" | "expireIfForbid
   const request = unlessMalformed(() => decodeRequest(scheduled));
   const isCheck = request?.type === "expire" || request?.type === "expireIfForbidden";
   return isCheck ? encodeRequest({ type, lease: request.lease }) : null;
+}
+
+/**
+ * The first keys that these waiting requests name, so that a replica can read their pages ahead. Malformed
+ * operations name none.
+ */
+function namedKeys(requests: readonly Pick<Request, "operations">[], rules: Rules): Uint8Array[] {
+  const keys: Uint8Array[] = [];
+  for (const operation of requests.flatMap(({ operations }) => operations).slice(0, OPERATIONS_AHEAD_MAX)) {
+    if (keys.length >= KEYS_AHEAD_MAX) break;
+    if (!KINDS_WITH_KEYS.includes(operation[0])) continue;
+    for (const key of unlessFailing(() => keysOf(operation.subarray(1), rules)) ?? []) keys.push(key);
+  }
+  return keys;
+}
+
+function keysOf(call: Uint8Array, rules: Rules): Uint8Array[] {
+  if (isEtcdRequest(call)) return etcdKeysOf(call, rules);
+  if (!isStoreRequest(call)) return [decodePlain(call).key];
+  const request = decodeRequest(call);
+  const parts = request.type === "transaction" ? [...request.compare, ...request.success] : [];
+  return parts.flatMap((part) => ("key" in part ? [encodeUtf8(part.key)] : []));
+}
+
+function etcdKeysOf(call: Uint8Array, rules: Rules): Uint8Array[] {
+  const request = decodeEtcdRequest(call, rules);
+  if (request.type === "puts") return request.puts.map(({ key }) => key);
+  const steps = request.type === "transaction" ? request.success : [];
+  return steps.flatMap((step) => {
+    if (step.type === "transaction") return [];
+    return [step.type === "put" ? step.key : step.keys.start];
+  });
+}
+
+/** The revisions that the results of the store's transactions and pages name. */
+function storeRevisions(state: PagedMap, rules: Rules): ReadRevisions {
+  return {
+    now(restoreMark) {
+      if (state.entries?.tree === undefined) return { revisions: [0, 0], hasAllEvents: false };
+      const draft = new StoreDraft(state.entries, 0, { featureLevel: rules.level, restoreMark });
+      const revisions = [draft.revision, draft.history?.revision ?? 0];
+      return { revisions, hasAllEvents: draft.revision > 0 && draft.deletion === null };
+    },
+    erase(query, result) {
+      const kind = revisionKindOf(query, result);
+      if (kind !== undefined) setRevision(result, kind, 0);
+      return kind;
+    },
+    dependsOn(query, keys) {
+      const intervals = isTransactionRequest(query)
+        ? intervalsOf(decodeRequest(query) as TransactionRequest)
+        : etcdIntervalsOf(decodeEtcdRequest(query, rules));
+      return intervals.some((interval) => keys.some((key) => contains(interval, key)));
+    },
+  };
+}
+
+function revisionKindOf(query: Uint8Array, result: Uint8Array): number | undefined {
+  if (isTransactionRequest(query)) return result[0] === TRANSACTION.tag ? RevisionKind.Store : undefined;
+  const type = etcdTypeOf(query);
+  if (type !== "transaction" && type !== "page") return undefined;
+  return result[TRANSACTION.etcdOffset] === TRANSACTION.tag ? RevisionKind.Etcd : undefined;
+}
+
+function intervalsOf({ compare, success, failure }: TransactionRequest): Interval[] {
+  return [...compare, ...success, ...failure].map((part) =>
+    "key" in part ? { start: encodeUtf8(part.key), end: encodeUtf8(`${part.key}\0`) } : intervalOf(part),
+  );
+}
+
+/** A range at a given revision depends on no later change. */
+function etcdIntervalsOf(part: EtcdRequest | EtcdStep): Interval[] {
+  if (part.type === "range" || part.type === "page") return part.revision === 0 ? [part.keys] : [];
+  if (part.type !== "transaction") return [];
+  const steps = [...part.success, ...part.failure];
+  return [...part.compare.map(({ keys }) => keys), ...steps.flatMap(etcdIntervalsOf)];
 }

@@ -1,13 +1,17 @@
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { readClusterFile } from "@destiny/client/cluster-file";
 import type { KeyOpener } from "@destiny/client/sealed/key-opener";
+import { Issuer } from "@destiny/client/users/issuer";
 import { toHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { loadKeyring } from "@destiny/node/configuration/file-keyring";
 import { readClientKey, writeClientKey } from "@destiny/node/configuration/key-files";
-import { localSealingFile } from "@destiny/node/configuration/sealing-file";
+import { localSealingFile, localSealingKey } from "@destiny/node/configuration/sealing-file";
+import { changeCluster } from "@destiny/operator/changes/change-cluster";
+import { surveyCluster } from "@destiny/operator/changes/survey";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
@@ -21,7 +25,6 @@ import { openConnection } from "../open-connection.ts";
 import { CleanupProcess } from "./cleanup-process.ts";
 import { planOf } from "./cluster-plan.ts";
 import type { ClusterOptions, TestCluster } from "./cluster-types.ts";
-import { TestIssuers } from "./test-issuers.ts";
 import { testId, testSeed } from "./test-keys.ts";
 import { testUser, type UserOptions } from "./test-users.ts";
 
@@ -169,5 +172,42 @@ class RunningCluster implements TestCluster {
   #running(): LocalCluster {
     if (this.#local !== undefined && this.#stopped === undefined) return this.#local;
     throw new DestinyError("CLOSED", "the test cluster was stopped");
+  }
+}
+
+/** The issuers of a test's cluster. Each is added, with a sealing key, when it is first needed. */
+class TestIssuers {
+  readonly #directory: string;
+  readonly #issuers = new Map<string, Issuer>();
+  /** A cluster takes one change at a time. */
+  #previous: Promise<unknown> = Promise.resolve();
+
+  constructor(directory: string) {
+    this.#directory = directory;
+  }
+
+  of(organisation: string, signal: AbortSignal): Promise<Issuer> {
+    const found = this.#previous.then(
+      () => this.#issuers.get(organisation) ?? this.#add(organisation, signal),
+    );
+    this.#previous = found.catch(() => undefined);
+    return found;
+  }
+
+  async #add(organisation: string, signal: AbortSignal): Promise<Issuer> {
+    const file = join(this.#directory, CLUSTER_FILES.client);
+    const key = randomBytes(32);
+    const { admission, sealingKeys: approved } = (await surveyCluster(file, signal)).current;
+    const issuers = { ...admission.issuers, [organisation]: publicKeyOf(key) };
+    const sealingKeys = [await localSealingKey(this.#directory, organisation), ...(approved ?? [])];
+    await changeCluster(
+      this.#directory,
+      { type: "clients", change: { type: "issuers", issuers }, sealingKeys },
+      { signal },
+    );
+    const { cluster } = readClusterFile(file, "a test must keep this file");
+    const issuer = new Issuer({ cluster, organisation, key, userSecret: randomBytes(32) });
+    this.#issuers.set(organisation, issuer);
+    return issuer;
   }
 }

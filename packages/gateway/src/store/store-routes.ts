@@ -1,22 +1,23 @@
 import type { IncomingMessage } from "node:http";
 import { deletionOf, rangeOf } from "@destiny/client/store/parse-transaction";
 import { present } from "@destiny/core/kernel/invariant";
-import { onlyReads } from "@destiny/core/key-value/requests";
-import type { LeaseResult } from "@destiny/core/key-value/results";
-import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { encodeKey, onlyReads } from "@destiny/core/key-value/requests";
+import { decodeChange, EventType, type LeaseResult } from "@destiny/core/key-value/results";
+import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
+import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
 import type { RouteContext } from "../backend/backend.ts";
 import { READ_PARAMETERS, refuseConsistency, withConsistency } from "../backend/consistency.ts";
-import type { Answer } from "../http/answer.ts";
-import { json, methodNotAllowedError } from "../http/answer.ts";
+import type { StreamedEvent } from "../backend/event-streams.ts";
+import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
+import { lastEventIdOf } from "../http/event-source.ts";
 import { HttpError } from "../http/http-error.ts";
 import { readJsonBody } from "../http/read-json.ts";
 import { badQuery, flagOf, keyOf, queryOf, refuseQuery, wholeNumberOf } from "../http/target.ts";
 import { askStore, runStep, transact } from "./ask-store.ts";
 import { hasEntityTags, keyRoute } from "./key-routes.ts";
 import { lockRoute } from "./lock-route.ts";
-import { stepJson } from "./store-json.ts";
+import { entryJson, stepJson } from "./store-json.ts";
 import { parsed, transactionOfJson } from "./transaction-schema.ts";
-import { watchRoute } from "./watch-route.ts";
 
 const RANGE_PARAMETERS = ["prefix", "from", "to", "limit"] as const;
 const PAGE_PARAMETERS = [...RANGE_PARAMETERS, "after", "reverse", "keysOnly", ...READ_PARAMETERS] as const;
@@ -127,4 +128,48 @@ async function transactionRoute(request: IncomingMessage, context: RouteContext)
     stepJson(step, present(result.results[index], "a step's result")),
   );
   return json({ succeeded, revision, results }, headers);
+}
+
+/** `GET /watch`: the changes of a key, or of the keys with a prefix, as server-sent events. */
+async function watchRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  if (request.method !== "GET") throw methodNotAllowedError("GET");
+  const { key, prefix, after: given } = queryOf(request, ["key", "prefix", "after"]);
+  if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
+  const filter = { key: encodeKey(key ?? prefix ?? ""), isPrefix: key === undefined };
+  const cursor = lastEventIdOf(request) ?? given;
+  if (cursor !== undefined && !/^\d{1,15}$/.test(cursor)) {
+    throw new HttpError(400, "bad-cursor", "A watch begins after a revision or a cursor, which is a number.");
+  }
+
+  // A transaction that only compares serves three purposes: it returns the present revision, it makes the
+  // store emit its changes, and it fails unless the gateway may read the watched keys.
+  const compare = [{ key: key ?? prefix ?? "", target: "exists", operator: "=", operand: 1 }] as const;
+  const { revision } = (await transact({ compare }, context)).result;
+  const after = cursor === undefined ? revision : Number(cursor);
+  if (after > revision) throw new HttpError(400, "bad-cursor", `The store's revision is only ${revision}.`);
+  const { events, streams } = context.backend;
+  return streams.answer(request, {
+    after: String(after),
+    read: (signal, offer) => {
+      const onProgress = (position: number): void => offer(String(position));
+      const selects = (event: NumberedEvent): boolean => isUtf8(event.key);
+      return changesOf(
+        events.read({ after, filter, signal, onProgress, selects, present: (event) => event }),
+      );
+    },
+  });
+}
+
+async function* changesOf(events: AsyncIterable<NumberedEvent>): AsyncGenerator<StreamedEvent> {
+  for await (const { type, key: bytes, data, number: cursor } of events) {
+    if (type === EventType.Start) continue;
+    const key = decodeUtf8(bytes);
+    const { revision, stored } = decodeChange(data);
+    // The value becomes text only when the stream sends it, so a stream that waits for room holds no copy.
+    const change = {
+      cursor,
+      toJSON: () => ({ type, ...(stored === null ? { key } : entryJson(key, stored)), revision, cursor }),
+    };
+    yield change;
+  }
 }

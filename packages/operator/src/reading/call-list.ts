@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { present } from "@destiny/core/kernel/invariant";
 import { CLOCK_TOLERANCE } from "@destiny/core/parameters";
 import { parametersOf } from "@destiny/node/genesis/genesis";
@@ -5,7 +6,7 @@ import type { ReplayedCall, ReplayedEpoch, ReplayObserver, SavedStart } from "..
 import { HeldCalls } from "./held-calls.ts";
 import { type ListedCall, listedCall } from "./listed-call.ts";
 import { NameFilters, type WantedNames } from "./name-filters.ts";
-import { WatchedEntry } from "./watched-entry.ts";
+import { entryAt, type StateEntry, stateOf } from "./state-entries.ts";
 
 /** A call is listed if it passes all given filters. */
 export interface CallFilter extends WantedNames {
@@ -92,5 +93,41 @@ export class CallList implements ReplayObserver {
   #mayBeInPeriod({ time, isTimeExact }: ReplayedCall): boolean {
     const { since = 0, before = Number.POSITIVE_INFINITY } = this.#filter;
     return time < before && (time >= since || !isTimeExact);
+  }
+}
+
+/** Finds the changes of one entry by comparing its values, which works for every form of a state. */
+class WatchedEntry {
+  readonly #path: readonly string[];
+  #content: Omit<StateEntry, "key"> = {};
+  #hasExisted = false;
+  #misfit: string | undefined;
+
+  constructor(path: readonly string[]) {
+    this.#path = path;
+  }
+
+  get value(): StateEntry["value"] {
+    return this.#content.value;
+  }
+
+  /** A message if no state has had the entry. */
+  get unknown(): string | undefined {
+    if (this.#hasExisted) return undefined;
+    return (
+      this.#misfit ?? `the history has no entry ${this.#path.map((part) => JSON.stringify(part)).join(" ")}`
+    );
+  }
+
+  /** Reads the entry again, and returns whether it has changed. */
+  read(epoch: ReplayedEpoch): boolean {
+    const found = entryAt(stateOf(epoch), this.#path);
+    // Another version of the service may have the collection, so a path that does not fit is no error yet.
+    this.#misfit = typeof found === "string" ? found : undefined;
+    const json = JSON.stringify(typeof found === "string" ? {} : { ...found, key: undefined });
+    const before = this.#content;
+    this.#content = JSON.parse(json);
+    this.#hasExisted ||= json !== "{}";
+    return !isDeepStrictEqual(before, this.#content);
   }
 }

@@ -2,7 +2,6 @@ import { intervalOfFilter } from "@destiny/core/key-value/bytes";
 import type { EtcdStore } from "../etcd-store.ts";
 import { isTransient } from "../repeat.ts";
 import { isDenied } from "./change-reader.ts";
-import { Turns } from "./turns.ts";
 import { WatchFeed } from "./watch-feed.ts";
 import { covers, type Scope, unionOf } from "./watch-scope.ts";
 
@@ -66,5 +65,27 @@ export class WatchFeeds {
     const feed: WatchFeed = new WatchFeed(this.#store, scope, after, () => this.#feeds.delete(feed));
     this.#feeds.add(feed);
     return feed;
+  }
+}
+
+/** Lets a limited number of tasks run at a time, in the order of their arrival. */
+class Turns {
+  readonly #waiting: (() => void)[] = [];
+  #free: number;
+
+  constructor(count: number) {
+    this.#free = count;
+  }
+
+  async run<T>(task: () => Promise<T>): Promise<T> {
+    if (this.#free > 0) this.#free -= 1;
+    else await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    try {
+      return await task();
+    } finally {
+      const next = this.#waiting.shift();
+      if (next === undefined) this.#free += 1;
+      else next();
+    }
   }
 }

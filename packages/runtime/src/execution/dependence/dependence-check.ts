@@ -1,6 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { Service } from "@destiny/core/service/interface/service";
+import type { KeyRange, StateObserver } from "@destiny/core/service/interface/state-observer";
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { withoutVersion } from "@destiny/core/service/interface/version-tag";
 import { withDetails } from "@destiny/core/service/values/failure-details";
@@ -12,7 +13,6 @@ import { repeatThrough } from "../../determinism/guard/second-run.ts";
 import { withoutOutput } from "../../realm/machine-modules.ts";
 import type { Evaluation } from "../../realm/realm-program.ts";
 import type { RealmService } from "../../realm/realm-service.ts";
-import { ReadParts } from "./read-parts.ts";
 import { RecordedInvocation, Requests } from "./recorded-invocation.ts";
 import { type SavedState, saveState } from "./saved-state.ts";
 
@@ -208,5 +208,26 @@ class Run {
   finish(): Uint8Array {
     if (this.#result === undefined) throw this.#thrown;
     return this.#result;
+  }
+}
+
+/** The parts of a state that one run has read. */
+class ReadParts implements StateObserver {
+  readonly #parts = new Set<string>();
+
+  read(name: string): void {
+    this.#parts.add(name);
+  }
+
+  readRange(index: string, from: string, to: string | undefined): KeyRange {
+    this.#parts.add(JSON.stringify([index, from, to]));
+    return { from, to };
+  }
+
+  readonly wrote = (): void => undefined;
+  readonly wroteKey = (): void => undefined;
+
+  includesAllOf(other: ReadParts): boolean {
+    return [...other.#parts].every((part) => this.#parts.has(part));
   }
 }

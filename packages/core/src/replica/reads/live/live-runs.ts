@@ -1,6 +1,7 @@
+import { Counts } from "../../../kernel/counts.ts";
 import type { Digest } from "../../../kernel/ids.ts";
+import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { Caller } from "../../execution/invocation/caller-reads.ts";
-import { Crowds } from "./crowds.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { phaseOf, RunSchedule, type ScheduledRun, type SlotRange } from "./run-schedule.ts";
 import {
@@ -14,6 +15,9 @@ import { type CountedAudience, type WatcherCount, WatcherCounts } from "./watche
 
 /** The expected work of a query that has not run. */
 const FIRST_UNITS = 100;
+
+/** The crowd that all accounts share. */
+const EVERYBODY = "";
 
 /** A query that a client has subscribed to. */
 export interface Watcher extends AskedQuery {
@@ -203,4 +207,43 @@ export class LiveRuns<Query extends Watcher> {
 /** The work of sending a result to one watcher. */
 function sendUnitsOf({ bytes }: SharedResult): number {
   return LIVE_LIMITS.messageUnits + Math.floor(bytes.length / LIVE_LIMITS.sentBytesPerUnit);
+}
+
+interface Member {
+  readonly caller: Digest;
+  /** The digest of the watched operation. */
+  readonly subject: Digest;
+}
+
+/**
+ * Each watcher adds work to an update, and so makes updates rarer for all that are told with it. So an account has
+ * only a few places among everybody's watchers of an operation, and a user only a few among its organisation's.
+ */
+class Crowds {
+  readonly #crowds = new Map<Member, Digest>();
+  readonly #places = new Counts<string>();
+
+  /** The watcher's account or user if it is told only with their other watchers, and otherwise no text. */
+  of(watcher: Member): Digest {
+    return this.#crowds.get(watcher) ?? EVERYBODY;
+  }
+
+  add(watcher: Member): void {
+    const hasPlace = (crowd: Digest): boolean =>
+      this.#places.of(placeOf(watcher, crowd)) < LIVE_LIMITS.sharedPlaces;
+    const crowd = [EVERYBODY, accountOf(watcher.caller)].find(hasPlace) ?? watcher.caller;
+    this.#crowds.set(watcher, crowd);
+    this.#places.add(placeOf(watcher, crowd), 1);
+  }
+
+  remove(watcher: Member): void {
+    const crowd = this.#crowds.get(watcher);
+    if (crowd === undefined) return;
+    this.#crowds.delete(watcher);
+    this.#places.add(placeOf(watcher, crowd), -1);
+  }
+}
+
+function placeOf({ subject, caller }: Member, crowd: Digest): string {
+  return subject + crowd + (crowd === EVERYBODY ? accountOf(caller) : caller);
 }

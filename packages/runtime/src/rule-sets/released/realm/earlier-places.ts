@@ -2,6 +2,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { rulesInForce, type ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { OWN_FILE } from "../../../determinism/guard/call-sites.ts";
 import { type EpochTerms, parametersOf } from "../../../program/epoch-terms.ts";
 import { isSameService } from "../../../program/program.ts";
 import type { ProgramModule } from "../../../program/version-file/program-module.ts";
@@ -18,7 +19,6 @@ import {
   strictRulesOf,
 } from "../../current/hosting.ts";
 import { EarlierService } from "./earlier-service.ts";
-import { hasOptionalEffects } from "./optional-effects.ts";
 import { UnlistedRealm } from "./unlisted-realm.ts";
 
 /** How modules load under rules without `strictLoading`, and before their rules are known. */
@@ -102,4 +102,32 @@ export function newestThatFits(
     line.every((version) => fits(version, { ...levels, realmLevel: levels.featureLevel })) &&
     line.slice(Math.max(0, named)).every((version, at) => fits(version, at === 0 ? levels : NEW_VERSION));
   return fitsAll ? line.at(-1) : undefined;
+}
+
+const importOf = (names: string): RegExp =>
+  new RegExp(String.raw`\b(from|import|require|getBuiltinModule)[\s(]*["'](node:)?(${names})["']`);
+
+const READS = [/\bprocess\.(env|argv)\b|\}\s*=\s*process\b|\bparseArgs\(/, importOf("fs|os|process")];
+const PORT_MODULE = importOf("net|tls|http[s2]?|dgram");
+const TIMER = /\bsetInterval\(/;
+
+/** Each report of a replica asks again. */
+const estimates = new WeakMap<readonly ProgramModule[], boolean>();
+
+/**
+ * Whether a machine's settings may make a program open a port or start a timer. This is an estimate from the
+ * text, because a trial takes only the branches of one machine. It applies only to rules before "0.6".
+ */
+function hasOptionalEffects(modules: readonly ProgramModule[]): boolean {
+  const found = estimates.get(modules) ?? estimate(modules);
+  estimates.set(modules, found);
+  return found;
+}
+
+function estimate(modules: readonly ProgramModule[]): boolean {
+  const inOwnFile = (pattern: RegExp): boolean =>
+    modules.some(({ path, content }) => OWN_FILE.test(path) && pattern.test(content));
+  return (
+    READS.some(inOwnFile) && (inOwnFile(TIMER) || modules.some(({ content }) => PORT_MODULE.test(content)))
+  );
 }

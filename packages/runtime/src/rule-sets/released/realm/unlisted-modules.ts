@@ -1,11 +1,14 @@
 import asyncHooks, { AsyncLocalStorage } from "node:async_hooks";
+import nodeCrypto from "node:crypto";
 import nodePath from "node:path";
+import { Transform } from "node:stream";
+import { types } from "node:util";
 import v8 from "node:v8";
 import { MessageChannel, moveMessagePortToContext, receiveMessageOnPort } from "node:worker_threads";
+import zlib from "node:zlib";
 import { checkUse } from "../../../determinism/guard/resource-guard.ts";
+import { currentLoading, refuseAction } from "../../../realm/loading.ts";
 import { type Members, NodeModules } from "../../../realm/node-modules.ts";
-import { adopterInto } from "./adopt-value.ts";
-import { pending, stopCryptoCallbacks, zlibModule } from "./late-callbacks.ts";
 
 type Class = new (...args: unknown[]) => object;
 
@@ -16,6 +19,9 @@ const SHARED_GLOBALS = [
   ...["TextDecoderStream", "TextEncoderStream", "Crypto", "SubtleCrypto"],
 ];
 const READS_BODY = ["arrayBuffer", "blob", "bytes", "formData", "json", "text"];
+
+const COPIED_CLASS =
+  /^(Object|Map|Set|Date|RegExp|DataView|ArrayBuffer|Boolean|Number|String|BigInt|\w*(Array|Error))$/;
 
 /** What a program gets of Node's modules under rules before "0.7". */
 export class UnlistedModules extends NodeModules {
@@ -133,4 +139,84 @@ class CallLocalStorage extends AsyncLocalStorage<unknown> {
       if (this.getStore() === undefined) this.disable();
     }
   }
+}
+
+/**
+ * Returns a function that gives newly deserialized data the prototypes of a realm. Those of the process are neither
+ * guarded nor frozen. A structured clone would turn each `Buffer` into a plain `Uint8Array`.
+ */
+function adopterInto(realm: typeof globalThis): (root: unknown) => unknown {
+  const prototypes = new Map<object, object>(
+    Object.getOwnPropertyNames(realm)
+      .filter((name) => COPIED_CLASS.test(name))
+      .map((name) => [Reflect.get(globalThis, name)?.prototype, Reflect.get(realm, name).prototype]),
+  );
+  return (root) => {
+    for (const waiting = [root]; waiting.length > 0; ) {
+      const value = waiting.pop();
+      if (typeof value !== "object" || value === null) continue;
+      const prototype = prototypes.get(Object.getPrototypeOf(value));
+      if (prototype === undefined) continue;
+      for (const part of partsOf(value)) waiting.push(part);
+      Object.setPrototypeOf(value, prototype);
+    }
+    return root;
+  };
+}
+
+function partsOf(value: object): unknown[] {
+  if (types.isMap(value) || types.isSet(value)) return [...value.keys(), ...value.values()];
+  if (value instanceof Error) return [value.cause];
+  return ArrayBuffer.isView(value) ? [] : Object.values(value);
+}
+
+// Node's asynchronous functions as a realm has them. At each replica, their callbacks would run between other
+// commands, so these callbacks never run.
+
+/** Gives a promise that never settles. */
+const pending = (): Promise<never> => new Promise(() => undefined);
+
+/** The functions of a module that can work in another thread. */
+function withoutCallbacks(module: Members, prefix: string): Members {
+  const names = Object.keys(module).filter((name) => `${name}Sync` in module || /^(sign|verify)$/.test(name));
+  const guarded = (name: string): object =>
+    new Proxy(module[name] as () => unknown, {
+      apply(original, self, args) {
+        if (typeof args.at(-1) !== "function") return Reflect.apply(original, self, args);
+        return currentLoading() && refuseAction(`${prefix}.${name}()`);
+      },
+    });
+  return Object.fromEntries(names.map((name) => [name, guarded(name)]));
+}
+
+/** Stops the asynchronous functions in the realm's copy of `node:crypto`. `randomFill` stays refused. */
+function stopCryptoCallbacks(copy: Members): void {
+  const subtle = new Proxy(nodeCrypto.subtle, {
+    get: (original, name) =>
+      typeof Reflect.get(original, name) === "function" && !(name in Object.prototype)
+        ? pending
+        : Reflect.get(original, name),
+  });
+  Object.assign(copy, withoutCallbacks(nodeCrypto, "crypto"), { subtle, randomFill: copy["randomFill"] });
+  Object.assign(Object.getPrototypeOf(copy["webcrypto"]), { subtle });
+}
+
+/** `node:zlib` with streams that process nothing. */
+function zlibModule(): Members {
+  // A spread would lose constants such as `Z_FINISH`, which are not enumerable.
+  const members: PropertyDescriptorMap = Object.getOwnPropertyDescriptors(zlib);
+  const stopped = (stream: object): object => Object.assign(stream, { _transform() {} });
+  for (const [name, member] of Object.entries(members)) {
+    const type: unknown = members[name.replace(/^create/, "")]?.value;
+    if (!(typeof type === "function" && type.prototype instanceof Transform)) continue;
+    member.value = new Proxy(member.value, {
+      apply: (...given) => stopped(Reflect.apply(...given) ?? given[1]),
+      construct: (...given) => stopped(Reflect.construct(...given)),
+    });
+  }
+  // Some of these members are read-only in Node 26, so they cannot be assigned.
+  return Object.defineProperties(
+    {},
+    { ...members, ...Object.getOwnPropertyDescriptors(withoutCallbacks(zlib, "zlib")) },
+  ) as Members;
 }
