@@ -69,6 +69,16 @@ export class RateMeter {
   }
 }
 
+/**
+ * The limit of a stage after an item has passed. `carried` is all that has passed during the item's latency, and
+ * `factor` is the stage's target latency over that latency. The limit becomes what that rate carries in the target.
+ */
+export function resized(limit: number, carried: number, factor: number, growthMax: number): number {
+  // One late item may be due to a pause of a process, so a limit shrinks in steps.
+  const kept = factor >= 1 ? limit : (1 - SAMPLE_WEIGHT) * limit;
+  return Math.max(carried * Math.min(factor, growthMax), kept);
+}
+
 /** The limit on the bytes that a client or a coordinator has under way. */
 export class StageWindow {
   bytes: number = 2 * WINDOW_BYTES_MIN;
@@ -81,13 +91,11 @@ export class StageWindow {
   }
 
   /**
-   * Takes an item's latency, and all bytes that were answered meanwhile. The window becomes what that rate
-   * carries in twice the least latency and the stage's queue.
+   * Takes an item's latency, and all bytes that were answered meanwhile. The target is twice the least latency
+   * and the stage's queue.
    */
   resize(carriedBytes: number, latency: Micros, leastLatency: Micros): void {
     const factor = (2 * leastLatency + this.#queue) / latency;
-    // One late item may be due to a pause of a process, so the window shrinks in steps.
-    const kept = factor >= 1 ? this.bytes : (1 - SAMPLE_WEIGHT) * this.bytes;
-    this.bytes = Math.max(carriedBytes * Math.min(factor, this.#growthMax), kept, WINDOW_BYTES_MIN);
+    this.bytes = Math.max(WINDOW_BYTES_MIN, resized(this.bytes, carriedBytes, factor, this.#growthMax));
   }
 }

@@ -40,11 +40,10 @@ export class ProposalWindow {
     return Math.min(this.#batchBytesMax, this.#window.bytes / UNDER_WAY_MIN);
   }
 
-  /** Whether a batch may be proposed now. A batch that would only wait in a queue is filled first. */
+  /** Whether a batch may be proposed now. */
   allows(queuedBytes: number): boolean {
     if (this.#underWay.length < UNDER_WAY_MIN) return true;
-    const hasRoom = this.#underWayBytes + Math.min(queuedBytes, this.batchBytes) <= this.#window.bytes;
-    return hasRoom && (!this.isCongested || queuedBytes >= this.batchBytes);
+    return this.#underWayBytes + Math.min(queuedBytes, this.batchBytes) <= this.#window.bytes;
   }
 
   onProposed({ digest, bytes }: Value): void {

@@ -3,6 +3,7 @@ import {
   GROWTH_MAX,
   QUEUE_MICROS,
   REPORT_MICROS,
+  resized,
   UNDER_WAY_MIN,
   WINDOW_BYTES_MIN,
 } from "../../../kernel/flow.ts";
@@ -14,6 +15,8 @@ import { isUserOrOrganisation } from "../../../wire/clients/user-id.ts";
 
 /** Fewer calls would make batches whose votes cost more than their contents. */
 export const PLACES_MIN = 16;
+/** The limits grow to at most this multiple of what has just executed. */
+const PLACES_GROWTH_MAX = 2 * GROWTH_MAX;
 /**
  * The part of the limits that the permits of one user or key may take, and those of one organisation. A caller's
  * first permit may count for more bytes, so that only two long uploads share a thin link.
@@ -39,13 +42,9 @@ export interface Place {
   readonly account: Digest;
   readonly bytes: number;
   readonly since: Micros;
-  /** The number and the bytes of the requests that had a place at that time, this one included. */
-  readonly countThen: number;
-  readonly bytesThen: number;
-  /** The same with the permits. A late request leaves room for these, but a prompt one shows no room for them. */
-  readonly takenThen: { readonly count: number; readonly bytes: number };
-  /** The number of requests that had executed by then. */
-  readonly executedThen: number;
+  /** The number and the bytes of the requests that had executed by then. */
+  readonly executedCount: number;
+  readonly executedBytes: number;
 }
 
 /**
@@ -67,7 +66,8 @@ export class Places {
   #leastLatency: Micros = QUEUE_MICROS.gate;
   /** The mean number of calls in a recent request. */
   #callsEach = 1;
-  #executed = 0;
+  #executedCount = 0;
+  #executedBytes = 0;
   /** Infinite unless a request is late and none has executed since. */
   #stalledMax = Number.POSITIVE_INFINITY;
   #resizedAt: Micros = 0;
@@ -162,10 +162,8 @@ export class Places {
       account,
       bytes,
       since: now,
-      countThen: this.#counts.total,
-      bytesThen: this.#bytes.total,
-      takenThen: { count: this.count, bytes: this.#takenBytes },
-      executedThen: this.#executed,
+      executedCount: this.#executedCount,
+      executedBytes: this.#executedBytes,
     };
   }
 
@@ -174,28 +172,26 @@ export class Places {
     this.#bytes.add(account, -bytes);
   }
 
-  /** Scales the load that an executed request has met, so that its latency would have been the target. */
-  onExecuted({ since, countThen, bytesThen, takenThen, executedThen }: Place, now: Micros, calls = 1): void {
+  /** Resizes the limits by what has executed while this request held its place. */
+  onExecuted(place: Place, now: Micros, calls = 1): void {
     this.#callsEach += (calls - this.#callsEach) / PLACES_MIN;
-    const latency = Math.max(1, now - since);
+    const latency = Math.max(1, now - place.since);
     this.#stalledMax = Number.POSITIVE_INFINITY;
     this.#resizedAt = now;
     this.latency += (latency - this.latency) / PLACES_MIN;
     this.#leastLatency = Math.min(this.#leastLatency, latency);
-    const exact = this.#target / latency;
-    // One late request may be due to a pause of a process.
-    const factor = Math.min(Math.max(exact, 0.5), 2 * GROWTH_MAX);
-    this.#executed += 1;
-    if (factor < 1) return this.#shrinkTo(factor * takenThen.count, factor * takenThen.bytes);
-    // A request that has overtaken others, because accounts take turns, shows no room for their load.
-    const scale = factor * Math.min(1, (this.#executed - executedThen) / countThen);
-    this.countMax = Math.max(this.#countMin, this.countMax, scale * countThen);
-    this.#bytesMax = Math.max(this.#bytesMax, scale * bytesThen);
+    this.#executedCount += 1;
+    this.#executedBytes += place.bytes;
+    const factor = this.#target / latency;
+    this.#setLimits(
+      resized(this.countMax, this.#executedCount - place.executedCount, factor, PLACES_GROWTH_MAX),
+      resized(this.#bytesMax, this.#executedBytes - place.executedBytes, factor, PLACES_GROWTH_MAX),
+    );
   }
 
-  #shrinkTo(count: number, bytes: number): void {
-    this.countMax = Math.max(this.#countMin, Math.min(this.countMax, count));
-    this.#bytesMax = Math.max(BATCH_BYTES_MIN, Math.min(this.#bytesMax, bytes));
+  #setLimits(count: number, bytes: number): void {
+    this.countMax = Math.max(this.#countMin, count);
+    this.#bytesMax = Math.max(BATCH_BYTES_MIN, bytes);
   }
 
   /**
@@ -206,7 +202,7 @@ export class Places {
     if (now - Math.max(since, this.#resizedAt) < this.#target) return;
     this.#stalledMax = this.count + 1;
     this.#resizedAt = now;
-    this.#shrinkTo(Math.min(this.countMax, this.count) / 2, Math.min(this.#bytesMax, this.#takenBytes) / 2);
+    this.#setLimits(Math.min(this.countMax, this.count) / 2, Math.min(this.#bytesMax, this.#takenBytes) / 2);
   }
 
   /** Called when only permits hold places. No execution could then end a stall. */
