@@ -18,11 +18,6 @@ import { renewedPages } from "../../lab/benchmarks/tables/speed-page.ts";
 
 /** A count may exceed its record by this factor. `npm run bench -- counts LOAD --top 30` shows where the calls are. */
 const BUDGET = 1.25;
-/**
- * The budget for the number of batches of many clients. A coordinator waits for as many calls as its last batch
- * had, so a round that has once been divided into two batches is divided again in all further rounds.
- */
-const BATCHES_BUDGET = 2 * BUDGET;
 /** Readings of clocks and disks take a few slots meanwhile. Ordered reads would take 2 decisions for 64 reads. */
 const DECISIONS_OF_READ = 1 / 64;
 
@@ -46,10 +41,8 @@ function budgeted(counts: CountsRecord["loads"][number]): Record<string, number>
   return steps === undefined ? { ...work, readsAndWrites: reads + writes } : { ...work, ...steps };
 }
 
-function budgetOf(load: string, count: string, recorded: number): number {
-  const hasOneClient = load === "1x1" || load === "pay-1";
-  if (hasOneClient || (count !== "decisions" && count !== "slots")) return BUDGET * recorded;
-  return recorded === 0 ? DECISIONS_OF_READ : BATCHES_BUDGET * recorded;
+function budgetOf(count: string, recorded: number): number {
+  return count === "decisions" && recorded === 0 ? DECISIONS_OF_READ : BUDGET * recorded;
 }
 
 test.runIf(process.platform === "linux").for(RECORDS)(
@@ -80,7 +73,7 @@ test.runIf(process.platform === "linux").for(RECORDS)(
       const found = budgeted(counted);
       expect(counted.commands, `${load}: commands`).toBe(recorded.commands);
       for (const [count, value] of Object.entries(budgeted(recorded))) {
-        expect.soft(found[count], `${load}: ${count}`).toBeLessThanOrEqual(budgetOf(load, count, value));
+        expect.soft(found[count], `${load}: ${count}`).toBeLessThanOrEqual(budgetOf(count, value));
         // A renamed function would otherwise drop out of lab/benchmarks/counts/steps.ts unnoticed.
         if (value > 0) expect.soft(found[count], `${load}: ${count}`).toBeGreaterThan(0);
       }

@@ -28,7 +28,7 @@ Name the loads of gRPC last, because the store keeps a history from their first 
 The loads run one after the other on one new cluster. Counts are for one command, and for all replicas together.
 Calls are those of the replicas' main threads. Reads, writes and bytes include all threads and the signers' processes.
 Timers and status messages add more to each command on a slower machine, so each load also has a row without them.
-The clients call in rounds, which arrive at once, so a busy machine makes about as many batches. Linux only.`;
+The clients call in rounds, and the coordinator waits for a whole round, so a busy machine makes as many batches. Linux only.`;
 
 interface Options {
   readonly protocol: string;

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import type { Profiler } from "node:inspector";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -101,11 +101,12 @@ export class WorkCounter {
       await send(clients, Math.ceil(rounds * WARMUP_SHARE), entry);
       const idle = await this.idleWork();
       const before = await this.#cluster.status();
-      const { seconds, work, replicas } = await this.#during(() => send(clients, rounds, entry));
+      const round = clients.senders.length * load.bundle;
+      const { seconds, work, replicas } = await this.#during(() => send(clients, rounds, entry), round);
       const after = await this.#cluster.status();
       const slots = after.executed - before.executed;
       const decisions = decisionsOf(after) - decisionsOf(before);
-      const commands = clients.senders.length * rounds * load.bundle;
+      const commands = round * rounds;
       const coordinator = replicas[0] ?? [];
       const backup = replicas[this.#cluster.replicaPids.length - 1] ?? [];
       const gateway = replicas[this.#cluster.replicaPids.length] ?? [];
@@ -139,19 +140,23 @@ export class WorkCounter {
     return this.#idle;
   }
 
-  async #during(action: () => Promise<void>): Promise<Period> {
+  /** Counts the work during the action. Meanwhile a coordinator waits for `round` commands before it proposes. */
+  async #during(action: () => Promise<void>, round = 1): Promise<Period> {
     const gateway = this.#cluster.gatewayPid ?? [];
     const counted = this.#cluster.replicaPids.concat(gateway);
     const serverPids = this.#cluster.serverPids.concat(gateway);
-    const takeCalls = () => Promise.all(counted.map((pid) => this.#takeCalls(pid)));
-    await takeCalls();
+    const takeCalls = (nextRound: number) => {
+      writeFileSync(join(this.#cluster.folder, "round"), `${nextRound}`);
+      return Promise.all(counted.map((pid) => this.#takeCalls(pid)));
+    };
+    await takeCalls(round);
     const start = performance.now();
     const before = inputOutputOf(serverPids);
     await action();
     const seconds = (performance.now() - start) / 1_000;
     const after = inputOutputOf(serverPids);
     // The replicas count all the time, so the slow search for source files comes only after the period.
-    const replicas = (await takeCalls()).map(parseCalls);
+    const replicas = (await takeCalls(1)).map(parseCalls);
     const calls = sumOf(replicas.flat().map((each) => each.calls));
     const work = workOf((count) => (count === "calls" ? calls : after[count] - before[count]));
     return { seconds, work, replicas };
@@ -182,7 +187,7 @@ export function callsOf(functions: readonly FunctionCalls[]): number {
 
 /**
  * Sends one request of each client in each round. The process `entry` gets them all at once, because it is suspended
- * meanwhile. A round therefore takes few batches on a machine of any speed.
+ * meanwhile. A gateway therefore makes the same bundles on a machine of any speed.
  */
 async function send({ senders }: Clients, rounds: number, entry: number | undefined): Promise<void> {
   const signal = (name: NodeJS.Signals): boolean => entry !== undefined && process.kill(entry, name);

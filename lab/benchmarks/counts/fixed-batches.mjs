@@ -1,0 +1,39 @@
+// Makes a coordinator propose each round of the clients as one batch, whatever the speed of the machine.
+import { BatchPacer } from "@destiny/core/effects/batch-pacer";
+import { Places } from "@destiny/core/replica/intake/gate/places";
+import { RequestQueue } from "@destiny/core/replica/intake/request-queue";
+
+/** A round with fewer commands than stated, such as one with queries, ends when none has arrived for this long. */
+const QUIET_MILLIS = 250;
+
+let commandsOfRound = 1;
+let missing = 0;
+let arrivedAt = 0;
+
+/** States how many commands the clients send before they wait for answers. */
+export function expectRoundsOf(commands) {
+  commandsOfRound = commands;
+  missing = 0;
+}
+
+// On a slow machine the gate would have fewer places than a round has requests.
+Object.defineProperty(Places.prototype, "isFull", { get: () => false });
+
+const { add } = RequestQueue.prototype;
+RequestQueue.prototype.add = function (request, ours) {
+  const outcome = add.call(this, request, ours);
+  if (outcome === "taken" && ours) {
+    missing = (missing > 0 ? missing : commandsOfRound) - request.count;
+    arrivedAt = performance.now();
+  }
+  return outcome;
+};
+
+const { ready } = BatchPacer.prototype;
+BatchPacer.prototype.ready = function (waiting) {
+  // The O-primary has a pacer too, but no gate at which a crowd could wait.
+  if (waiting.isCrowd === undefined || waiting.count === 0) return ready.call(this, waiting);
+  if (missing > 0 && performance.now() - arrivedAt > QUIET_MILLIS) missing = 0;
+  const full = waiting.full || missing <= 0;
+  return ready.call(this, { ...waiting, full, held: waiting.held || !full });
+};
