@@ -104,6 +104,17 @@ test("while nobody orders, commands wait for another to take over", () => {
   expect(next.says).toMatch(/Replica 1 is taking over the ordering: commands wait until it has\.$/);
 });
 
+test("commands do not wait for a replica that has left its views alone", () => {
+  const left = instances().map((each) => ({ ...each, view: 1, primary: 1, active: false }));
+  const alone = status(2, { instances: left, executed: 101 });
+  expect(view({ statuses: [alone, status(0), status(1)] }).says).toBe(
+    "All 3 replicas work. Any one of them may fail.",
+  );
+  expect(view({ statuses: [alone] }).says).toMatch(
+    /^Replica 2 waits for replica 1 to take over the ordering\./,
+  );
+});
+
 test("where rounds take all instances, commands wait for the one of an absent replica", () => {
   const rounds = { instances: instances().slice(0, N) };
   const all = view({ statuses: [0, 1, 2].map((id) => status(id, rounds)) });

@@ -50,7 +50,7 @@ export interface ClusterView {
   readonly replicas: readonly ReplicaView[];
   /** Status of the ordering instance; null if the protocol has none or no replica has reported. */
   readonly order: InstanceStatus | null;
-  /** The instances as reported by the replica that has executed the most slots. */
+  /** The instances as reported by the replica that has executed the most slots, unless it has left a view alone. */
   readonly instances: readonly InstanceStatus[];
   /** The first remark says whether the cluster executes commands. */
   readonly remarks: readonly Remark[];
@@ -91,8 +91,15 @@ export function clusterView(all: ClusterReports): ClusterView {
   const [furthest] = statuses
     .filter(({ role, disagreement }) => role !== "fetching" && !disagreement)
     .sort((a, b) => b.executed - a.executed);
-  const instances = furthest?.instances ?? [];
-  const order = orderOf(statuses, cluster.n);
+  const instances = (furthest?.instances ?? []).map((own, index) =>
+    own.active
+      ? own
+      : (servedByQuorum(
+          statuses.flatMap((each) => each.instances[index] ?? []),
+          cluster.quorum,
+        ) ?? own),
+  );
+  const order = orderOf(statuses, cluster);
   const replicas = Array.from({ length: cluster.n }, (_, id) => replicaView(id, known, { instances, order }));
   const remarks = remarksOn({ cluster, statuses, replicas, instances, order });
   const stopped = disagreementRemarksOf(members).map(noticeRemark);
@@ -115,12 +122,25 @@ export function failuresOf({ remarks }: ClusterView): readonly string[] {
 }
 
 /**
- * Returns the ordering instance's status with the highest reported view. The ordering instance has index n,
- * or is the only instance.
+ * Returns the ordering instance's status in the view that a quorum serves, or else in the highest reported view.
+ * The ordering instance has index n, or is the only instance.
  */
-function orderOf(statuses: readonly StatusReport[], n: number): InstanceStatus | null {
+function orderOf(
+  statuses: readonly StatusReport[],
+  { n, quorum }: ClusterReports["cluster"],
+): InstanceStatus | null {
   const seen = statuses.flatMap(({ instances }) => instances[instances.length === 1 ? 0 : n] ?? []);
-  return seen.sort((a, b) => b.view - a.view || Number(b.active) - Number(a.active))[0] ?? null;
+  const [highest] = seen.toSorted((a, b) => b.view - a.view || Number(b.active) - Number(a.active));
+  return servedByQuorum(seen, quorum) ?? highest ?? null;
+}
+
+/**
+ * One of the reports of a view in which a quorum is active. A replica that has left that view alone, for example
+ * just before all replicas stopped, waits for the next view change, while the others go on.
+ */
+function servedByQuorum(reports: readonly InstanceStatus[], quorum: number): InstanceStatus | undefined {
+  const active = reports.filter((report) => report.active);
+  return active.find(({ view }) => active.filter((other) => other.view === view).length >= quorum);
 }
 
 function replicaView(
@@ -311,7 +331,7 @@ function verbBefore(state: string): string {
 
 /** Explains why commands wait although there is a quorum; null if commands execute. */
 function describeInterruption(
-  { replicas, order, instances }: RemarkInput,
+  { replicas, order, instances, statuses, cluster }: RemarkInput,
   away: readonly ReplicaView[],
 ): string | null {
   if (order === null) {
@@ -326,7 +346,13 @@ function describeInterruption(
   if (condition === "away") {
     return `Replica ${member} ordered: commands wait until another has taken over.`;
   }
-  return active ? null : `Replica ${member} is taking over the ordering: commands wait until it has.`;
+  if (active) return null;
+  // The replicas that were not asked may still serve the earlier view.
+  if (statuses.length < cluster.quorum) {
+    const names = formatReplicaNames(statuses.map(ownMemberOf));
+    return `${names} ${statuses.length === 1 ? "waits" : "wait"} for replica ${member} to take over the ordering.`;
+  }
+  return `Replica ${member} is taking over the ordering: commands wait until it has.`;
 }
 
 function pendingChangeRemarks(statuses: readonly StatusReport[]): Remark[] {
