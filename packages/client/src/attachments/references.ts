@@ -7,6 +7,7 @@ import {
 import {
   isAttachmentLabel,
   isLabel,
+  type PublicKeys,
   type Sealed,
   type SealedGrant,
   type SealedLabel,
@@ -15,7 +16,6 @@ import {
 import { ATTACHMENT_LIMITS, type Attachment, flawOfUpload } from "@destiny/core/wire/attachments";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
-import type { PublicKeys } from "../sealed/age-file.ts";
 import type { KeyOpener } from "../sealed/key-opener.ts";
 import { SealedError } from "../sealed/sealed-error.ts";
 import type { SealingAccess } from "../sealed/sealing-access.ts";

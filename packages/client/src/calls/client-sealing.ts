@@ -1,4 +1,5 @@
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import type { PublicKeys } from "@destiny/core/service/values/declared/sealed-value";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import type { KeyHolder } from "@destiny/core/wire/clients/user-operations";
 import { toHex } from "@destiny/core/wire/hex";
@@ -6,7 +7,6 @@ import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
 import { DeadlineError, RemovedError } from "../client-errors.ts";
 import { type ClusterDescription, sealingKeysOf } from "../cluster-description.ts";
-import type { PublicKeys } from "../sealed/age-file.ts";
 import { batching, type KeyOpener } from "../sealed/key-opener.ts";
 import type { SealingAccess } from "../sealed/sealing-access.ts";
 import type { ServiceChecks } from "../sealed/service-checks.ts";

@@ -3,6 +3,7 @@
 import {
   isLabel,
   LABEL_STANZA,
+  type PublicKeys,
   SEALED_LIMITS,
   type SealedLabel,
   textOfLabel,
@@ -11,9 +12,6 @@ import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Decrypter, Encrypter, Stanza } from "age-encryption";
 import { loadAge } from "./age-library.ts";
 import { SealedError } from "./sealed-error.ts";
-
-/** Each organisation's present public key, which begins with `age1`. */
-export type PublicKeys = ReadonlyMap<string, string>;
 
 /** The size of the key of one file. */
 export const FILE_KEY_BYTES = 16;

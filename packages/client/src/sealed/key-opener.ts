@@ -1,6 +1,6 @@
-import { mayRead, SEALED_LIMITS } from "@destiny/core/service/values/declared/sealed-value";
+import { mayRead, type PublicKeys, SEALED_LIMITS } from "@destiny/core/service/values/declared/sealed-value";
 import type { Identity } from "age-encryption";
-import { labelIn, type PublicKeys, stanzasFor } from "./age-file.ts";
+import { labelIn, stanzasFor } from "./age-file.ts";
 import { loadAge } from "./age-library.ts";
 import { SealedError } from "./sealed-error.ts";
 

@@ -1,3 +1,4 @@
+import type { PublicKeys } from "@destiny/core/service/values/declared/sealed-value";
 import type { KeyOpener } from "./key-opener.ts";
 import type { ServiceChecks } from "./service-checks.ts";
 
@@ -6,7 +7,7 @@ export interface SealingAccess {
   /** What a service sees as this client's `callerName`. */
   writer(): Promise<string>;
   /** The verified public keys, by organisation. `organisations` are those whose keys are needed. */
-  publicKeys(organisations?: readonly string[]): Promise<ReadonlyMap<string, string>>;
+  publicKeys(organisations?: readonly string[]): Promise<PublicKeys>;
   /** What the running service takes. The answer may be a minute old, unless `isFresh` is set. */
   checks?(
     isFresh: boolean,

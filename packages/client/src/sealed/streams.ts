@@ -1,9 +1,10 @@
 import {
+  type PublicKeys,
   SEALED_LIMITS,
   type Sealed,
   type SealedLabel,
 } from "@destiny/core/service/values/declared/sealed-value";
-import { damaged, decrypterFor, encrypterFor, headerOf, type PublicKeys } from "./age-file.ts";
+import { damaged, decrypterFor, encrypterFor, headerOf } from "./age-file.ts";
 import type { KeyOpener } from "./key-opener.ts";
 import { fileKeyOf } from "./values.ts";
 

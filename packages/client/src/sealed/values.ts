@@ -2,6 +2,7 @@ import { decodeJson, type Json } from "@destiny/core/service/values/canonical-js
 import {
   describeReaders,
   grantNameOf,
+  type PublicKeys,
   paddedBytes,
   SEALED_LIMITS,
   type Sealed,
@@ -11,14 +12,7 @@ import {
 } from "@destiny/core/service/values/declared/sealed-value";
 import { encodeData } from "@destiny/core/service/values/plain-data";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
-import {
-  damaged,
-  decrypterFor,
-  encrypterFor,
-  FILE_KEY_BYTES,
-  headerOf,
-  type PublicKeys,
-} from "./age-file.ts";
+import { damaged, decrypterFor, encrypterFor, FILE_KEY_BYTES, headerOf } from "./age-file.ts";
 import type { KeyAnswer, KeyOpener } from "./key-opener.ts";
 import { SealedError } from "./sealed-error.ts";
 

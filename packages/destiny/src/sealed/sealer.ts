@@ -1,4 +1,4 @@
-import { checkedLabel, type PublicKeys } from "@destiny/client/sealed/age-file";
+import { checkedLabel } from "@destiny/client/sealed/age-file";
 import { toDisclosure } from "@destiny/client/sealed/disclosure";
 import { SealedError } from "@destiny/client/sealed/sealed-error";
 import type { SealingAccess } from "@destiny/client/sealed/sealing-access";
@@ -9,6 +9,7 @@ import {
   type ExpectedLabel,
   isSealed,
   mismatchOf,
+  type PublicKeys,
   type Sealed,
   type SealedGrant,
   type SealedLabel,

@@ -3,9 +3,9 @@
 import type { Client } from "@destiny/client/calls/client";
 import { publicKeysOf } from "@destiny/client/calls/client-sealing";
 import { holderOf } from "@destiny/client/calls/key-holder";
-import type { PublicKeys } from "@destiny/client/sealed/age-file";
 import type { KeyOpener, Keyring } from "@destiny/client/sealed/key-opener";
 import type { Digest } from "@destiny/core/kernel/ids";
+import type { PublicKeys } from "@destiny/core/service/values/declared/sealed-value";
 import type { User } from "@destiny/core/wire/clients/user-id";
 import type { KeyHolder } from "@destiny/core/wire/clients/user-operations";
 import { toHex } from "@destiny/core/wire/hex";

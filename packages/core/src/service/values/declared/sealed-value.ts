@@ -18,6 +18,9 @@ export interface SealedLabel {
   readonly readers: readonly SealedReader[];
 }
 
+/** Each organisation's present public key, which begins with `age1`. */
+export type PublicKeys = ReadonlyMap<string, string>;
+
 /** Lets further readers open a sealed value: the value's file key, sealed for them. */
 export type SealedGrant = {
   readonly name: string;
