@@ -3,7 +3,7 @@ import { BatchPacer } from "@destiny/core/effects/batch-pacer";
 import { Places } from "@destiny/core/replica/intake/gate/places";
 import { RequestQueue } from "@destiny/core/replica/intake/request-queue";
 
-/** A round with fewer commands than stated, such as one with queries, ends when none has arrived for this long. */
+/** A round with fewer commands than stated, such as one with reads, ends when none has arrived for this long. */
 const QUIET_MILLIS = 250;
 
 let commandsOfRound = 1;
@@ -22,7 +22,8 @@ Object.defineProperty(Places.prototype, "isFull", { get: () => false });
 const { add } = RequestQueue.prototype;
 RequestQueue.prototype.add = function (request, ours) {
   const outcome = add.call(this, request, ours);
-  if (outcome === "taken" && ours) {
+  // The replicas' readings of their clocks are requests too, but belong to no round.
+  if (outcome === "taken" && ours && !request.mayBeControl) {
     missing = (missing > 0 ? missing : commandsOfRound) - request.count;
     arrivedAt = performance.now();
   }

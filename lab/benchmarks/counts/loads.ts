@@ -76,7 +76,7 @@ function serviceLoad(name: string, load: "pay" | "orders", users: number, callsE
     };
   };
   // The rounds are few, so that CI can count the same. The counts grow with the stored payments.
-  const rounds = { pay: users * callsEach < 16 ? 24 : 8, orders: Math.ceil(200 / callsEach) }[load];
+  const rounds = { pay: users * callsEach < 16 ? 24 : 12, orders: Math.ceil(200 / callsEach) }[load];
   return { name, bundle: 1, rounds, program: programOf(application), connect };
 }
 
