@@ -34,10 +34,9 @@ function budgeted(counts: CountsRecord["loads"][number]): Record<string, number>
   const { load, commands, decisions, withoutIdle, steps, gatewayCalls } = counts;
   if (gatewayCalls !== undefined) return { gatewayCalls };
   const { calls, reads, writes, bytesWritten } = withoutIdle;
-  // An order's hashes and bytes depend on whether a checkpoint falls into the count. Its batches are fixed,
-  // and the further slots hold readings of the clock, whose number follows the machine's speed.
+  // An order's hashes and bytes depend on whether a checkpoint falls into the count.
   if (load.startsWith("orders") && steps !== undefined)
-    return { calls, runs: steps.runs, treeAccesses: steps.treeAccesses };
+    return { calls, slots: steps.slots, runs: steps.runs, treeAccesses: steps.treeAccesses };
   const work = { calls, bytesWritten, decisions: decisions / commands };
   return steps === undefined ? { ...work, readsAndWrites: reads + writes } : { ...work, ...steps };
 }
