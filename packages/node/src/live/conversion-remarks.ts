@@ -50,7 +50,7 @@ function failuresOf({ collection, failed, building, summing = [] }: ConversionRe
   const blocked = refused.length === 0 ? "" : ` Until then, ${refused.join(" and ")} are refused.`;
   return [
     `Collection ${collection}: ${count(failed)} ${failed === 1 ? "entry has" : "entries have"} failed: see the replicas' logs. ` +
-      `Let a command set or delete each, or upgrade to a version with repairEach or a corrected index (docs/upgrades.md).${blocked}`,
+      `Let a command set or delete each, or upgrade to a version with repairEach or a corrected index (docs/versions.md).${blocked}`,
   ];
 }
 

@@ -68,7 +68,7 @@ interface OpenEpoch {
   readonly preparation: EpochPreparation;
 }
 
-/** Opens the service of each epoch of one process, and takes it to the next version (docs/upgrades.md). */
+/** Opens the service of each epoch of one process, and takes it to the next version (docs/versions.md). */
 export class ServiceVersions {
   /** Whoever asks for {@link readiness} runs the further slices of this check, and ends it with the change. */
   readonly dataCheck: DataCheck = new DataCheck();

@@ -34,8 +34,9 @@ Examples:
 Restart every replica with the new program or the new version of Destiny first, one at a time. Before a raise, also
 upgrade followers, mirrors, backups, and the commands of operators and administrators.
 
-A raise to the newest level leaves the service's results and the stored data as they are. The command then explains the
-steps that could change them, --enter-realm and --limit-storage, if the cluster has not taken them.`;
+A raise to the newest level leaves the stored data as it is, and the service's results too, with a few exceptions
+(docs/reference/service-details.md#named-rules). The command then explains the steps that could change more,
+--enter-realm and --limit-storage, if the cluster has not taken them.`;
 
 interface UpgradeOptions extends ChangeOptions {
   readonly service?: string;

@@ -56,8 +56,8 @@ export interface CollectionDeclaration<Value, Key = string, Summed = never> exte
   ): CollectionDeclaration<Value, Key, Summed | Field>;
   /**
    * Declares indexes by their key functions: `withIndexes({ byOwner: (note) => note.owner })`. A later
-   * version keeps an index if it declares the same function object and does not convert the entries.
-   * Otherwise the index is built anew. From feature level 4.
+   * version keeps an index that gives every stored entry the same key, and builds any other anew. An upgrade
+   * without a preparation keeps only an index with the same function object. From feature level 4.
    */
   withIndexes<
     Functions extends Readonly<Record<string, KeyFunction<Value, Key> | IndexDeclaration<Value, Key>>>,
