@@ -28,6 +28,15 @@ function compile() {
   run("npm", "run", "--silent", "build");
 }
 
+/** `npx` hides what this program prints, and an interruption breaks its cache for this folder. */
+function announceBuild() {
+  try {
+    writeFileSync("/dev/tty", "destiny: building first, which takes about a minute. Do not interrupt it.\n");
+  } catch {
+    // Without a terminal, nobody waits for an answer.
+  }
+}
+
 /** Workspaces import one another by name, which only a checkout knows: here they lie side by side. */
 function withRelativeImports(text, folder) {
   return text.replaceAll(otherTree, "").replaceAll(importedPackage, (_, quote, name, path) => {
@@ -106,6 +115,7 @@ const runsBuiltCheckout =
   process.env.npm_command === "exec" && existsSync(join(root, "packages/cli/dist/main.js"));
 
 if (givenFolder !== undefined || (process.env.npm_package_resolved !== undefined && !runsBuiltCheckout)) {
+  if (givenFolder === undefined && process.env.npm_command === "exec") announceBuild();
   if (givenFolder === undefined) compile();
   rmSync(lib, { recursive: true, force: true });
   for (const name of SHIPPED) {

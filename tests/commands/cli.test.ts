@@ -78,6 +78,7 @@ test("help --all lists every command, and every command helps with an example", 
 
 const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["frob"], /unknown command 'frob'/],
+  [["help", "stauts"], /unknown command 'stauts'.*status/],
   [["statu"], /Did you mean status\?/],
   [["up", "--replcas", "3"], /Did you mean --replicas\?/],
   [["up", "--replicas", "0"], /from 1 to/],
@@ -108,7 +109,10 @@ const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["get", "a", "--dir", "FOLDER/cluster", "--key", "/nonexistent"], /missing/],
   [["get", "a", "--dir", "FOLDER/cluster", "--deadline", "never"], /from 0\.1 to/],
   [["status"], /which cluster\? Give --dir FOLDER, or --connect/],
-  [["status", "--dir", "FOLDER/empty"], /no cluster in .*: to start one, (npx )?destiny up --dir /],
+  [
+    ["status", "--dir", "FOLDER/empty"],
+    /no cluster in .*: to start one, (npx )?destiny up --dir .* --program FILE/,
+  ],
   [["gateway", "--dir", "FOLDER/cluster"], /Give --key FILE, or --sign-in FILE/],
   [["gateway", "--sign-in", "a.json", "--etcd", "127.0.0.1:0"], /--sign-in.* cannot be used with .*--etcd/],
   [["init"], /required option '--dir <folder>'/],

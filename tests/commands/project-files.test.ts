@@ -36,7 +36,9 @@ test("git takes only public files of what the commands write, and an emptied fol
 
 test("a later repository takes no organisation's key, and a linked .gitignore is not written through", async () => {
   const shell = shellWith({ other: "kept" });
-  await shell("destiny keys --founding --organisation Acme --dir replica --host 127.0.0.1; git init -q");
+  expect(
+    await shell("destiny keys --founding --organisation Acme --dir replica --host 127.0.0.1; git init -q"),
+  ).toContain("assemble CARD... --program FILE");
   expect((await shell("git ls-files --others --exclude-standard keys")).trim()).toBe("keys/acme.card.json");
   expect(await shell("ln -s other .gitignore; destiny key new a.key 2>&1")).toContain("out of git yourself");
   expect(await shell("cat other")).toBe("kept");

@@ -95,12 +95,20 @@ async function parseAndRun(args: readonly string[]): Promise<number> {
   endWithReader();
   try {
     checkArgumentEncoding(args);
-    const program = await programFor(args);
-    await program.parseAsync(args, { from: "user" });
+    const words = withoutUnknownHelp(args);
+    const program = await programFor(words);
+    await program.parseAsync(words, { from: "user" });
     return Number(invocation().exitCode ?? EXIT.done);
   } catch (error) {
     return statusOf(error);
   }
+}
+
+/** For `help` with an unknown command, the parser would print the general help, and not name the word. */
+function withoutUnknownHelp(args: readonly string[]): readonly string[] {
+  const [first, name = "help"] = args;
+  const isKnown = name === "help" || name.startsWith("-") || Object.hasOwn(COMMANDS, name);
+  return first === "help" && !isKnown ? [name] : args;
 }
 
 /** Builds the command line with the command that the arguments name, or with all commands. The reference is generated from it. @public */

@@ -7,6 +7,7 @@ import { DestinyError, toDestinyError } from "./errors.ts";
 import { fetchCluster, parseCluster } from "./parse-cluster.ts";
 
 /** Name of the file that describes a cluster, in the folder that `destiny init` or `destiny up` made. */
+const START = "npx destiny up --dir cluster --protocol dqpbft, with --program FILE for your own service";
 const FILE = "client.json";
 /** Such as localhost:7001, which other databases take. */
 const ADDRESS = /^[\w.-]+:\d+$/;
@@ -36,7 +37,7 @@ function fromEnvironment(): string {
   throw new DestinyError(
     "NO_CLUSTER",
     'which cluster? Pass the path of its client.json, as in connect("cluster/client.json"), or set DESTINY_CONNECT. ' +
-      "To start one here: npx destiny up --dir cluster",
+      `To start one here: ${START}`,
   );
 }
 
@@ -48,7 +49,7 @@ function toUrl(source: string | URL): URL | undefined {
 function readDescription(path: string): ClusterDescription {
   const advice = ADDRESS.test(path)
     ? "an address is not enough, since a client also needs the cluster's keys: name its client.json"
-    : "name the client.json of a cluster, or start one here: npx destiny up --dir cluster";
+    : `name the client.json of a cluster, or start one here: ${START}`;
   try {
     return readClusterFile(isFolder(path) ? join(path, FILE) : path, advice);
   } catch (error) {

@@ -30,6 +30,7 @@ import { type Section, withoutCardKeys } from "./card-keys.ts";
 const CLIENTS_SHOWN_MAX = 20;
 /** How much of the founding data is printed. */
 const FOUNDING_SHOWN_MAX = { lines: 60, columns: 200 } as const;
+const NO_QUOTA = "none, so one client can fill all disks: assemble takes --quota and --share";
 
 type Row = readonly [string, string];
 
@@ -125,6 +126,7 @@ function sectionsOf(genesis: Genesis, named: NamedExport): Section[] {
     ["history", [describeReaders(genesis)]],
     ["auditors", historyOf(genesis).auditors],
     ["parameters", parameters.length === 0 ? ["the defaults"] : parameters],
+    ["quota", genesis.parameters.quotaBytes || genesis.parameters.shareBytes ? [] : [NO_QUOTA]],
     ["first state", stateLines(genesis, named)],
   ];
 }

@@ -108,7 +108,7 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
   const { founding, admission, replicas } = genesis;
   const refuse = (flag: string, what: string): never => {
     throw new UsageError(
-      `the cluster in ${directory} was made ${what}: leave ${flag} out, or take a new --dir`,
+      `the cluster in ${directory} was made ${what}: leave ${flag} out, or take a new --dir, or delete that folder with its data`,
     );
   };
   if (options.with !== undefined) {

@@ -17,7 +17,7 @@ import { hexOf, recipientShape, replicaShape } from "../genesis/shape.ts";
 
 /** The name of the card in a machine's folder. */
 export const CARD_FILE = "member.json";
-const REMEDY = "copy the member.json that destiny keys wrote, unchanged";
+const REMEDY = "copy the card that destiny keys wrote (NAME.card.json or member.json), unchanged";
 const FINGERPRINT_BYTES = 12;
 
 /** An organisation: its name, and the public keys of its client, its auditor and its issuer. */

@@ -87,7 +87,7 @@ export function faultsOf(named: string | Protocol, n: number, slow: number): Fau
   if (n < fewest || n > REPLICAS_MAX) {
     const beside = slow === 0 ? "" : ` with ${slow} slow`;
     throw new ConfigurationError(
-      `${n} replicas cannot run ${protocol.name}${beside}: give ${fewest} to ${REPLICAS_MAX}, so that one may fail`,
+      `${n} ${n === 1 ? "replica" : "replicas"} cannot run ${protocol.name}${beside}: give ${fewest} to ${REPLICAS_MAX}, so that one may fail`,
     );
   }
   return protocol.faults(n, slow);

@@ -146,7 +146,9 @@ function findEpoch(dir: string | undefined, options: StatusOptions): Promise<Pre
   const client = join(dir, CLUSTER_FILES.client);
   if (isThere(genesis)) return presentEpoch(dir, readGenesis(genesis));
   if (isThere(client)) return remoteEpoch(client);
-  throw new UsageError(`there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)}`);
+  throw new UsageError(
+    `there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)} --protocol dqpbft, with --program FILE for your own service`,
+  );
 }
 
 async function status(options: StatusOptions, command: Command): Promise<void> {

@@ -171,8 +171,9 @@ async function founder(options: KeysOptions): Promise<void> {
       ["Administrator:", card.administrator ?? "none"],
       ...organisationRows(card, options),
       ["Give everybody:", `${pathOf(drawn)}, and tell them the fingerprint in another way`],
-      ["Then anybody runs:", "destiny assemble CARD... --dir cluster"],
-      ["Then, here:", `destiny accept genesis.json --config ${shellWord(directory)}`],
+      ["Then anybody runs:", "destiny assemble CARD... --program FILE --dir cluster"],
+      ["", "FILE is your service. Leave --program out only for a key-value store."],
+      ["Then, here:", "the step for each replica that assemble prints"],
     ]),
   );
 }

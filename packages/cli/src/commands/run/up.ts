@@ -231,7 +231,7 @@ function checkExisting(directory: string, options: UpOptions): void {
     const fact = has[index];
     if (wanted === undefined || wanted === fact) continue;
     throw new UsageError(
-      `the cluster in ${directory} ${genesis.epoch === undefined ? "was made with" : "now has"} ${name} ${fact}: leave ${name} out, or take a new --dir`,
+      `the cluster in ${directory} ${genesis.epoch === undefined ? "was made with" : "now has"} ${name} ${fact}: leave ${name} out, or take a new --dir, or delete that folder with its data`,
     );
   }
   if (protocol !== undefined) adoptProtocolFile(directory, genesis);
