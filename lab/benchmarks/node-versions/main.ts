@@ -8,12 +8,20 @@ import { Crash, Nodes } from "./nodes.ts";
 import { probesOf } from "./probes.ts";
 import { programOf } from "./program.ts";
 
-type Options = { short?: true; only?: string; level?: string; checkout?: string; examples: string };
+interface Options {
+  readonly short?: true;
+  readonly only?: string;
+  readonly third?: string;
+  readonly level?: string;
+  readonly checkout?: string;
+  readonly examples: string;
+}
 
 const command: Command = new Command("npm run bench -- node-versions")
   .argument("<node...>", "the programs of the other versions of Node")
   .option("--short", "draws fewer cases, and a sample of the code points from U+3800 on")
   .option("--only <pattern>", 'a pattern for "SUBJECT EXPRESSION", such as ^Math')
+  .option("--third <number>", "only every third subject, from this one on: 0, 1 or 2")
   .option("--level <number>", "the feature level (default: the build's newest)")
   .option("--checkout <folder>", "another built checkout")
   .option("--examples <number>", "the most differences that are shown for one expression", "2")
@@ -23,8 +31,14 @@ const checkout = resolve(options.checkout ?? fileURLToPath(new URL("../../..", i
 if (!existsSync(resolve(checkout, "packages/node/dist")))
   command.error(`${checkout} is not a built checkout`);
 const { probes: all, pools } = probesOf(checkout, options.short === true);
-const probes = all.filter((each) =>
-  new RegExp(options.only ?? "").test(`${each.subject} ${each.expression}`),
+const chosen = new Set(
+  [...new Set(all.map(({ subject }) => subject))].filter(
+    (_, at) => options.third === undefined || at % 3 === Number(options.third),
+  ),
+);
+const probes = all.filter(
+  ({ subject, expression }) =>
+    chosen.has(subject) && new RegExp(options.only ?? "").test(`${subject} ${expression}`),
 );
 if (probes.length === 0) command.error(`no subject matches ${options.only}`);
 
