@@ -29,6 +29,11 @@ const DEPTH = /limit of \d+ nested/;
 const ARGUMENTS = /limit of \d+ arguments/;
 const WORK = /limit of \d+ units/;
 const LOOPS = [0, 262_144] as const;
+/**
+ * Zod compiles a schema at its first use after each checkpoint, and that counts as work. If a call did it, the
+ * loop's limit would depend on the place of the last checkpoint.
+ */
+const FIRST_PARSE = 'line.safeParse({ options: ["0"] });';
 
 type Range = readonly [low: number, high: number];
 
@@ -136,7 +141,7 @@ test.each(
 )(
   "unequal replicas agree around each limit, with the rules $rules and the seed $seed",
   async ({ seed, rules }) => {
-    const module = writeModule(costlyService(new Random(seed), rules));
+    const module = writeModule(costlyService(new Random(seed), rules) + FIRST_PARSE);
     const guesses = IS_FULL_RUN ? [] : await guessLoops(module);
     const cluster = await startUnequal(module);
     const caller = new Caller(await cluster.client({ deadlineMillis: 90_000 }));
