@@ -28,7 +28,7 @@ function compile() {
   run("npm", "run", "--silent", "build");
 }
 
-/** `npx` hides what this program prints, and an interruption breaks its cache for this folder. */
+/** Writes a notice to the terminal. `npx` hides other output, and an interrupted build breaks its cache. */
 function announceBuild() {
   try {
     writeFileSync("/dev/tty", "destiny: building first, which takes about a minute. Do not interrupt it.\n");

@@ -9,7 +9,7 @@ import { pause, until } from "../until.ts";
 import type { Consortium } from "./consortium.ts";
 
 export const PAGE = "https://registry.example.org/";
-/** Between two calls of an employee. */
+/** The pause between two calls of an employee. */
 const PAUSE_MILLIS = IS_FULL_RUN ? 400 : 1_000;
 
 /** Where the employees of one organisation sign in. */

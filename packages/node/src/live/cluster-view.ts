@@ -231,7 +231,7 @@ function stateByPeers(said: readonly StatusReport["peers"][number][], asked: boo
     return { condition: "away", state: `silent for ${formatDuration(silent)}` };
   }
   if (said.some(({ linked }) => linked)) return { condition: "working", state: "working" };
-  return { condition: "away", state: asked ? "not answering" : "down or cut off" };
+  return { condition: "away", state: asked ? "not answering" : "not linked" };
 }
 
 type RemarkInput = Omit<ClusterView, "remarks"> & Pick<ClusterReports, "cluster" | "statuses">;
