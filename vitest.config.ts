@@ -49,7 +49,7 @@ const OF_UNITS = {
 const OF_PROCESSES = {
   ...ONE_FILE_AT_A_TIME,
   expect: { poll: { timeout: 60_000 } },
-  setupFiles: ["tests/support/runner/port-range.ts"],
+  setupFiles: ["tests/support/runner/port-range.ts", "tests/support/runner/default-cluster.ts"],
   server: { deps: { external: [/\/dist\//] } },
 };
 
@@ -66,6 +66,7 @@ const THREE_FILES_AT_A_TIME = {
   setupFiles: [
     "tests/support/runner/shared-worker.ts",
     "tests/support/runner/port-range.ts",
+    "tests/support/runner/default-cluster.ts",
     "tests/support/runner/replica-threads.ts",
     "tests/support/runner/quick-starts.ts",
   ],

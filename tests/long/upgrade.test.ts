@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN, SAMPLED_CLUSTER } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN, sampleOf } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { INIT, MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
@@ -21,12 +21,10 @@ const CLUSTERS = [
 /** The last release has both protocols, and earlier releases take them in turn. Outside a full run, the sample chooses one case. */
 const CASES = RELEASES.flatMap((release, at) => {
   const isLast = release === LAST_RELEASE;
-  const isChosen = (protocol: string, turn: number): boolean =>
-    IS_FULL_RUN ? isLast || turn === at % CLUSTERS.length : isLast && protocol === SAMPLED_CLUSTER.protocol;
-  return CLUSTERS.filter(({ protocol }, turn) => isChosen(protocol, turn)).map((cluster) => ({
-    ...release,
-    ...cluster,
-  }));
+  const clusters = isLast
+    ? sampleOf(CLUSTERS, CLUSTERS.length)
+    : CLUSTERS.filter((_, turn) => IS_FULL_RUN && turn === at % CLUSTERS.length);
+  return clusters.map((cluster) => ({ ...release, ...cluster }));
 });
 
 function statusesOf(cluster: LocalCluster) {

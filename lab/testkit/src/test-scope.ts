@@ -21,12 +21,6 @@ const SAMPLE = Number(process.env["DESTINY_TEST_SAMPLE"] ?? 0);
 if (!(Number.isSafeInteger(SAMPLE) && SAMPLE >= 0))
   throw new Error("DESTINY_TEST_SAMPLE must be a whole number");
 
-/** The cluster of a test that needs no particular protocol or size. */
-export const SAMPLED_CLUSTER: { readonly protocol: string; readonly replicas: number } =
-  Math.floor(SAMPLE / 1_000) % 2 === 0
-    ? { protocol: "destiny", replicas: 3 }
-    : { protocol: "dqpbft", replicas: 4 };
-
 /** The protocols that the slow tests cover in this run. */
 export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN ? CATALOGUE : protocolsOfSample(SAMPLE);
 

@@ -11,7 +11,7 @@ import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { describeExit, LOG_FILE } from "@destiny/operator/local/replica-process";
 import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
-import { IS_FULL_RUN, SAMPLED_CLUSTER } from "@destiny/testkit/test-scope";
+import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "../until.ts";
 
 /** The replicas of a test end before most optimised code has repaid its compilation. */
@@ -25,6 +25,13 @@ export const CLUSTER_SIZE: number = IS_FULL_RUN ? 5 : 3;
 export const LAST: ReplicaId = CLUSTER_SIZE - 1;
 /** The ids of its other replicas. */
 export const OTHERS: readonly ReplicaId[] = Array.from({ length: LAST }, (_, id) => id);
+
+/** The cluster of a test that needs no particular one. `runner/default-cluster.ts` chooses it for each file. */
+function defaultCluster(): { protocol: string; replicas: number } {
+  return process.env["DESTINY_TEST_PROTOCOL"] === "dqpbft"
+    ? { protocol: "dqpbft", replicas: 4 }
+    : { protocol: "destiny", replicas: 3 };
+}
 
 /** What a test chooses of its cluster. Without `protocol` and `replicas`, the sample of the run chooses both. */
 export interface TestPlan extends Partial<ClusterPlan> {
@@ -55,7 +62,7 @@ export class TestCluster {
   static async make(plan: TestPlan = {}): Promise<TestCluster> {
     const { checkpointPeriod = 16, program, module: service, runtimeOptions = [], ...rest } = plan;
     const base =
-      plan.protocol === undefined && plan.replicas === undefined ? SAMPLED_CLUSTER : { replicas: 3 };
+      plan.protocol === undefined && plan.replicas === undefined ? defaultCluster() : { replicas: 3 };
     const full = { ...base, ...rest, parameters: { checkpointPeriod, ...plan.parameters } };
     const temporary = new TemporaryCluster();
     const lost: string[] = [];
