@@ -48,8 +48,10 @@ test.each(
     5,
   ),
 )("%s: recording changes nothing, names every timer, and explains every latency", (name) => {
-  const { outcome, recording } = recordRun(scenarioOf(name), WANTED);
-  expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenarioOf(name)), wall: null });
+  // `rcc-waiting` executes nothing unless every replica has a client.
+  const scenario = scenarioOf(name, { load: closedLoad(4, 1, WAN) });
+  const { outcome, recording } = recordRun(scenario, WANTED);
+  expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenario), wall: null });
   const timers = recording.events.flatMap((event) => (event.type === "timer" ? event.name : []));
   expect(timers.filter((timer) => /^\d/.test(timer))).toEqual([]);
   const chains = chainsOf(parseRecording([...recordingLines(recording)].join("\n")));
