@@ -154,6 +154,8 @@ export class JsonCall implements Call {
       end = `${end}\r\n`;
     }
     this.#isMidway = true;
+    // Node collects the writes of one tick into one chunk, and must send that before the framing changes.
+    while (isChunked && this.#response.writableCorked > 0) this.#response.uncork();
     this.#response.chunkedEncoding = false;
     this.#write(start);
     await this.#writePieces(type, message);
