@@ -29,7 +29,7 @@ export function definitionOf(schema: StandardSchema): any {
 /** The forms that a schema takes, other than through the schemas that it wraps. */
 export function formsOf(schema: StandardSchema): string[] {
   const { vendor } = schema["~standard"];
-  if (vendor === "arktype") return [Object(schema).rawIn?.json].flat().map(arkFormOf);
+  if (vendor === "arktype") return [arkInputOf(schema)?.json].flat().map(arkFormOf);
   if (!WITH_DEFINITIONS.includes(vendor)) return [ANY_FORM];
   const def = definitionOf(schema);
   if (def.innerType ?? def.wrapped ?? WITHOUT_FORM.test(def.type)) return [];
@@ -39,6 +39,11 @@ export function formsOf(schema: StandardSchema): string[] {
     );
   const found = Object.entries(TYPES_OF_FORMS).find(([, types]) => types.includes(def.type));
   return [found === undefined || def.coerce === true ? ANY_FORM : found[0]];
+}
+
+/** What a schema of ArkType takes before its morphs. `in` compiles that part, which ArkType 2's `rawIn` avoids. */
+export function arkInputOf(schema: StandardSchema): { json: unknown; isUnknown(): boolean } | undefined {
+  return Object(schema).rawIn ?? Object(schema).in;
 }
 
 function arkFormOf(branch: unknown): string {

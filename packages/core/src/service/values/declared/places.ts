@@ -1,7 +1,7 @@
 // Finds declared schemas inside a schema without a value, for clients that have only a service's description.
 import { isSchema, type StandardSchema } from "../standard-schema.ts";
 import { type Declaration, hasDeclarations, watchDeclared } from "./declared-schema.ts";
-import { ANY_FORM, definitionOf, formsOf, isOpaque, isRefined } from "./forms.ts";
+import { ANY_FORM, arkInputOf, definitionOf, formsOf, isOpaque, isRefined } from "./forms.ts";
 
 /** A text names a member. A list stands for all items or members but those that it names. */
 export type Path = readonly (string | readonly string[])[];
@@ -62,7 +62,6 @@ interface ArkMorph {
 }
 
 interface ArkNode extends StandardSchema {
-  readonly rawIn?: { isUnknown(): boolean };
   readonly flatMorphs?: readonly ArkMorph[];
   readonly flatRefs?: readonly ArkMorph[];
   readonly structure?: { readonly requiredKeys: readonly unknown[] };
@@ -200,7 +199,7 @@ function overlap(one: Path[number], other: Path[number]): boolean {
 /** ArkType hides another library's schema in a morph of `unknown`. */
 function isLeaf(schema: ArkNode): boolean {
   const { vendor } = schema["~standard"];
-  return vendor === "destiny" || (vendor === "arktype" && schema.rawIn?.isUnknown() === true);
+  return vendor === "destiny" || (vendor === "arktype" && arkInputOf(schema)?.isUnknown() === true);
 }
 
 function askedBy(schema: StandardSchema): Declaration[] {
