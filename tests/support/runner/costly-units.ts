@@ -69,6 +69,7 @@ export const COSTLY_UNITS: readonly string[] = [
   "packages/runtime/src/realm/metering/metering.test.ts",
   "packages/runtime/src/realm/metering/own-work.test.ts",
   "packages/runtime/src/realm/metering/sizes.test.ts",
+  "packages/runtime/src/realm/node-differences.test.ts",
   "packages/runtime/src/realm/version-globals.test.ts",
   "packages/runtime/src/rule-sets/released/realm/earlier-service.test.ts",
   "packages/runtime/src/execution/placed-service.test.ts",

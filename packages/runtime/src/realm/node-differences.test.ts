@@ -87,6 +87,46 @@ test("what versions of Node dispute has one result", () => {
   expect(evaluate(9, Object.keys(DISPUTED)).map(({ result }) => result)).toEqual(Object.values(DISPUTED));
 });
 
+test("base64 skips every character that is not in its alphabet, and hex ends there", () => {
+  const text = '"YW\\u0141J\\u013dj"';
+  const expressions = [
+    `Buffer.from(${text}, "base64").toString()`,
+    'Buffer.from("616263\\u0141\\u0141", "hex").toString()',
+    `Buffer.alloc(3, ${text}, "BASE64URL").toString()`,
+    `((bytes) => (bytes.write(${text}, 0, 3, "base64"), bytes.toString()))(Buffer.alloc(3))`,
+    `crypto.createHash("md5").update(${text}, "base64").digest("hex") === crypto.hash("md5", "abc") && "abc"`,
+  ];
+  expect(evaluate(9, expressions).map(({ result }) => result)).toEqual(expressions.map(() => "abc"));
+});
+
+test.each([
+  "floats[0] = value",
+  "floats[0] = 1, floats[0] += value",
+  "floats.fill(value)",
+  "floats.set([value])",
+  "floats.set({ length: 1, 0: value })",
+  "new DataView(floats.buffer).setFloat64(0, value, true)",
+  "Buffer.from(floats.buffer).writeDoubleLE(value)",
+  "floats = new Float64Array([value])",
+  "floats = Float64Array.of(value)",
+  "floats = Float64Array.from([value])",
+  "floats = floats.map(() => value)",
+  "floats = floats.with(0, value)",
+])("%s writes every NaN with the same bits", (code) => {
+  const unusual = "new Float64Array(BigUint64Array.of(0xfff9000000000001n).buffer)[0]";
+  const written = `[...new Set([undefined, -undefined, ${unusual}].flatMap((value) =>
+    Array.from({ length: 100 }, () => {
+      let floats = new Float64Array(1); ${code};
+      return new BigUint64Array(floats.buffer)[0].toString(16);
+    })))]`;
+  expect(evaluate(9, [written])[0]?.result).toEqual(["7ff8000000000000"]);
+});
+
+test("a view of floating-point numbers leaves its bytes as they are", () => {
+  const viewed = "Buffer.from(new Float64Array(Buffer.alloc(8, 255).buffer).buffer).toString('hex')";
+  expect(evaluate(9, [viewed])[0]?.result).toBe("ff".repeat(8));
+});
+
 test("an error that a service has made keeps its message", () => {
   const message = "the option filter is not a function";
   const makers = ["new Error", "new TypeError", "TypeError", "new (class extends TypeError {})"];

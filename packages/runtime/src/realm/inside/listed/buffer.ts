@@ -2,12 +2,20 @@
 import nodeModule, { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
 import { countSizeSteps, countSteps, isAlikeOnAllNodes, meter } from "../../metering/meter.ts";
+import { withOneNaN } from "../prices/one-nan.ts";
 import { converted, textOf } from "./conversions.ts";
-import { callMethod, callNode, forNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
+import {
+  callMethod,
+  callNode,
+  ENCODING_LENGTH_MAX,
+  forDecoder,
+  forNode,
+  KEPT_STEPS,
+  sizeOf,
+} from "./node-calls.ts";
 import { type Members, membersNamed } from "./unlisted.ts";
 
 const LENGTH_MAX = 2 ** 31 - 1;
-const ENCODING_LENGTH_MAX = "base64url".length;
 const BYTES_PER_STEP = 8;
 /** A search for a longer pattern can take a multiple of the time that reading the bytes takes. */
 const SHORT_PATTERN = 16;
@@ -78,7 +86,10 @@ function concat(parts: readonly Uint8Array[], length?: number): Bytes {
 /** Calls Node's method, which touches at most `size` of these bytes. */
 function forward(bytes: Bytes, name: string, given: readonly unknown[], size: number): unknown {
   const view: Uint8Array = forNode(bytes);
-  const args = given.map(forNode);
+  const args: unknown[] = given.map(forNode);
+  // The encoding may follow optional offsets.
+  if (name === "write" || name === "fill")
+    for (const encoding of args.slice(1, 4)) args[0] = forDecoder(args[0], encoding);
   const steps = size / BYTES_PER_STEP + (typeof given[0] === "string" ? given[0].length / 2 : 0);
   const result = callNode(`buffer.${name}()`, steps, () => Reflect.get(view, name).apply(view, args));
   return result === view ? bytes : result;
@@ -153,13 +164,15 @@ function methods(): Members {
   };
   for (const [name, touched] of Object.entries(TOUCHED))
     all[name] = (bytes, args) => forward(bytes, name, args, touched(bytes, args));
-  for (const name of NUMBERS.split(/\s+/).flatMap((type) => [`read${type}`, `write${type}`]))
+  for (const name of NUMBERS.split(/\s+/).flatMap((type) => [`read${type}`, `write${type}`])) {
+    const writesFloat = name.startsWith("writeFloat") || name.startsWith("writeDouble");
     for (const alias of [name, name.replace("UInt", "Uint")])
       all[alias] = (bytes, args) => {
         // Node converts bytes to a number by way of their text.
         countSizeSteps(2 * sizeOf(args[0]));
-        return forward(bytes, name, args, 0);
+        return forward(bytes, name, writesFloat ? withOneNaN(args, 0) : args, 0);
       };
+  }
   return membersNamed(
     Object.keys(all).join(" "),
     (name) =>

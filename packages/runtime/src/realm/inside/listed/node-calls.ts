@@ -12,6 +12,11 @@ const ERROR_STEPS = 2_000;
 export const KEPT_STEPS = { byte: STEPS.byte as number, object: 100, nativeObject: 1_500 } as const;
 /** The codes that programs test for, and that all versions of Node give alike. */
 const KEPT_CODES: readonly unknown[] = ["ERR_INVALID_URL", "ERR_ENCODING_INVALID_ENCODED_DATA"];
+/** No encoding has a longer name. */
+export const ENCODING_LENGTH_MAX: number = "base64url".length;
+const BYTES_AS_TEXT = ["base64", "base64url", "hex"];
+/** The methods that take a text and then its encoding. */
+const DECODING = ["from", "update", "setAuthTag"];
 
 /** Counts the steps, and then runs a function of Node, whose errors differ between versions. */
 export function callNode<Result>(name: string, steps: number, call: () => Result): Result {
@@ -43,6 +48,19 @@ export function forNode(value: unknown): never {
     return NodeBuffer.from(value.buffer, value.byteOffset, value.byteLength) as never;
   if (types.isArrayBuffer(value)) return NodeBuffer.from(value) as never;
   throw new TypeError("the argument must be a text, a number or bytes");
+}
+
+/**
+ * A text as Node's decoder gets it. In base64 and hex, some versions read the low byte of any character, and others
+ * find that character invalid. For all, the bytes of its UTF-8 are invalid.
+ */
+export function forDecoder(text: unknown, encoding: unknown): unknown {
+  if (typeof text !== "string" || typeof encoding !== "string" || !isAlikeOnAllNodes()) return text;
+  const hasAlphabet =
+    encoding.length <= ENCODING_LENGTH_MAX && BYTES_AS_TEXT.includes(encoding.toLowerCase());
+  if (!hasAlphabet || NodeBuffer.byteLength(text) === text.length) return text;
+  countSteps(text.length);
+  return NodeBuffer.from(text).toString("latin1");
 }
 
 /** These members of an object of options, each as by {@link forNode}. */
@@ -82,7 +100,8 @@ export function callMethod(
   given: readonly unknown[],
   stepsPerByte = 1,
 ): unknown {
-  const args = given.map(forNode);
+  const args: unknown[] = given.map(forNode);
+  if (args.length > 1 && DECODING.includes(name)) args[0] = forDecoder(args[0], args[1]);
   countPassed(args, stepsPerByte);
   return callNode(`${name}()`, 100 + stepsPerByte * sizeOf(...args), () =>
     Reflect.get(owner, name).apply(owner, args),

@@ -8,6 +8,7 @@ import { callCrypto, listedHash } from "./hashes.ts";
 import {
   callMethod,
   callNode,
+  forDecoder,
   forNode,
   KEPT_STEPS,
   optionsForNode,
@@ -84,9 +85,7 @@ function readKey(name: keyof typeof LISTED_KEYS, given: unknown): NodeKey {
 function parseKey(name: keyof typeof LISTED_KEYS, source: unknown, given: unknown): NodeKey {
   const options = optionsForNode(given, "format type");
   const isJwk = options["format"] === "jwk";
-  const key: object = isJwk
-    ? optionsForNode(source, jwkMembersFor(name))
-    : bytesOf(source, Object(given).encoding);
+  const key: object = isJwk ? jwkOf(source, name) : bytesOf(source, Object(given).encoding);
   const size = isJwk ? sizeOf(...Object.values(key)) : sizeOf(key);
   countSteps(PARSING_STEPS + size);
   countSizeSteps(2 * (PARSING_STEPS + size));
@@ -109,8 +108,12 @@ function parseKey(name: keyof typeof LISTED_KEYS, source: unknown, given: unknow
 }
 
 /** Only some versions of Node check the private part of a JWK of which the public key is wanted. */
-function jwkMembersFor(name: keyof typeof LISTED_KEYS): string {
-  return name === "createPublicKey" && isAlikeOnAllNodes() ? "kty crv x y n e" : "kty crv x y n e d";
+function jwkOf(source: unknown, name: keyof typeof LISTED_KEYS): object {
+  const numbers = name === "createPublicKey" && isAlikeOnAllNodes() ? "x y n e" : "x y n e d";
+  const key: Members = optionsForNode(source, `kty crv ${numbers}`);
+  for (const member in key)
+    if (member !== "kty" && member !== "crv") key[member] = forDecoder(key[member], "base64url");
+  return key;
 }
 
 /** Only some versions of Node read a private key for Ed25519 that has another form than the one that they export. */

@@ -10,6 +10,7 @@ import { read } from "./joined-texts.ts";
 import { joinPrice, LIST_PRICES } from "./list-prices.ts";
 import { NESTED_PRICES } from "./nested-prices.ts";
 import { OBJECT_PRICES } from "./object-prices.ts";
+import { writeOneNaN } from "./one-nan.ts";
 import { printed } from "./operators.ts";
 import { priced, setPrice } from "./priced-functions.ts";
 import {
@@ -125,6 +126,7 @@ export function installPrices(globals: readonly string[]): void {
     ]),
     ...always,
   ]);
+  writeOneNaN(prices);
   // An error inherits these methods from the process, and not from the realm.
   for (const name of Object.getOwnPropertyNames(Object.prototype)) {
     const inherited = Reflect.get(Error.prototype, name);

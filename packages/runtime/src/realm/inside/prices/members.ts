@@ -4,6 +4,7 @@ import { meter } from "../../metering/meter.ts";
 import { digitSteps } from "./big-integers.ts";
 import { chargeTextKey } from "./hash-keys.ts";
 import { takeLastJoined } from "./joined-texts.ts";
+import { holdsFloats, isAnyNaN } from "./one-nan.ts";
 import { numeric, printed } from "./operators.ts";
 import { chargeSize, hasLowerPrices, perCall, STEPS } from "./sizes.ts";
 
@@ -62,7 +63,7 @@ export function store<Value>(owner: unknown, key: unknown, value: Value): Value 
   if (typeof key !== "number" || typeof value !== "number" || !ArrayBuffer.isView(owner))
     chargeStore(owner, key, value);
   else chargeSize(10);
-  return value;
+  return isAnyNaN(value) && holdsFloats(owner) ? (Number.NaN as Value) : value;
 }
 
 function chargeStore(owner: unknown, key: unknown, value: unknown): void {
