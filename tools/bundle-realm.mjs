@@ -25,7 +25,7 @@ export async function bundleRealm(folder) {
     platform: "node",
     resolve: { conditionNames: ["source", "import"] },
     plugins: [sharing],
-    transform: { target: "node20.19" },
+    transform: { target: "node26" },
     checks: { pluginTimings: false },
     output: { file: pathOf(`dist/${folder}/inside.cjs`), format: "cjs", comments: { jsdoc: false } },
   });

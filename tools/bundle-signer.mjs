@@ -70,7 +70,7 @@ async function bundle() {
     platform: "neutral",
     tsconfig: false,
     plugins: [allowList],
-    transform: { target: "node20.19" },
+    transform: { target: "node26" },
     checks: { pluginTimings: false },
     write: false,
     output: {

@@ -200,7 +200,7 @@ const { output } = await build({
   external: (id, importer = "") =>
     !(/^(\.|@destiny\/|destiny$)/.test(id) || isAbsolute(id) || isMergedName(id) || dependencyOf(importer)),
   plugins: [ownUrl, earlyPolyfill],
-  transform: { target: "node20.19" },
+  transform: { target: "node26" },
   preserveEntrySignatures: "allow-extension",
   checks: { ineffectiveDynamicImport: false, pluginTimings: false },
   output: {
@@ -249,6 +249,6 @@ await build({
   input: Object.fromEntries(sourcesOf("testkit").map((path) => [outputOf(path), join(ROOT, path)])),
   platform: "node",
   external: (id) => !(id.startsWith(".") || isAbsolute(id)),
-  transform: { target: "node20.19" },
+  transform: { target: "node26" },
   output: { dir: ROOT, preserveModules: true, sourcemap: true },
 });

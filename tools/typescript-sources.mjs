@@ -1,7 +1,45 @@
 // Lets Node run the sources: node --conditions=source --import ./tools/typescript-sources.mjs FILE.ts
-import module from "node:module";
-import { load } from "./typescript-hooks.mjs";
+// Blanks take the place of the types, so positions stay the same. Unlike Node itself, this caches the results under the
+// hash of the source, and applies planted bugs.
+import { createHash, randomBytes } from "node:crypto";
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { createRequire, registerHooks } from "node:module";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { patchedSource } from "./typescript-patches.mjs";
 
-// Node 20 has only the hooks that run in a thread of their own, which are slower.
-if (module.registerHooks === undefined) module.register("./typescript-hooks.mjs", import.meta.url);
-else module.registerHooks({ load });
+const require = createRequire(import.meta.url);
+const { version } = require("@swc/wasm-typescript/package.json");
+const folder = fileURLToPath(new URL(`../node_modules/.cache/destiny-sources-${version}`, import.meta.url));
+
+function withoutTypes(path, source) {
+  const cached = join(folder, createHash("sha256").update(source).digest("hex"));
+  try {
+    return readFileSync(cached, "utf8");
+  } catch (error) {
+    if (error.code !== "ENOENT") throw error;
+  }
+  const code = strip(path, source);
+  mkdirSync(folder, { recursive: true });
+  const draft = `${cached}-${randomBytes(6).toString("hex")}`;
+  writeFileSync(draft, code);
+  renameSync(draft, cached); // Another process may write the same file at the same time.
+  return code;
+}
+
+function strip(path, source) {
+  try {
+    return require("@swc/wasm-typescript").transformSync(source, { mode: "strip-only", filename: path }).code;
+  } catch (cause) {
+    // The library throws plain objects.
+    throw new SyntaxError(`${path}:${cause.startLine}: ${cause.message}`, { cause });
+  }
+}
+
+function load(url, context, next) {
+  if (!url.startsWith("file:") || !new URL(url).pathname.endsWith(".ts")) return next(url, context);
+  const path = fileURLToPath(url);
+  return { format: "module", source: withoutTypes(path, patchedSource(path)), shortCircuit: true };
+}
+
+registerHooks({ load });

@@ -11,10 +11,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 24]
         part: [1, 2, 3, 4]
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 360
     steps:
@@ -30,12 +29,12 @@ jobs:
       - uses: actions/upload-artifact@v6
         if: always()
         with:
-          name: test-results-${{ matrix.node }}-${{ matrix.part }}
+          name: test-results-${{ matrix.part }}
           path: test-results
   test262:
     runs-on: ubuntu-24.04
     container:
-      image: node:24-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 60
     steps:

@@ -8,12 +8,8 @@ permissions:
 jobs:
   ci:
     runs-on: ubuntu-24.04
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [20, 24]
     container:
-      image: node:${{ matrix.node }}-bookworm
+      image: node:26-bookworm
       options: --init
     timeout-minutes: 90
     steps:

@@ -1,5 +1,5 @@
 # From the root of a clone: docker build -f deploy/docker/Dockerfile -t destiny .
-ARG NODE_VERSION=24
+ARG NODE_VERSION=26
 
 # The full image has the C compiler for the native cryptography.
 FROM node:${NODE_VERSION}-bookworm AS build

@@ -183,10 +183,10 @@ test.runIf(isSampled(1))("up names a port that is taken, and cites no log in a d
 });
 
 test.each([
-  ["21.7.3", 2],
-  ["22.12.0", 2],
-  ["22.13.0", 0],
-  ["24.0.0", 0],
+  ["20.20.2", 2],
+  ["25.9.0", 2],
+  ["26.0.0", 0],
+  ["28.0.0", 0],
 ])("on Node %s, which may lack what is needed, the command ends with status %i", async (version, status) => {
   const entry = fileURLToPath(new URL("../../packages/cli/bin/destiny.mjs", import.meta.url));
   const pretend = `Object.defineProperty(process, "versions", { value: { ...process.versions, node: "${version}" } })`;

@@ -6,8 +6,6 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { mendBugWhileWatched } from "../support/manual/daily-loop.ts";
 import { installedNode } from "../support/other-node.ts";
 import { LAST_RELEASE, releasedBuild } from "../support/releases/released-builds.ts";
-import { checksumOfPowers, POWERS_OF_NODE_20 } from "../support/services/powers.ts";
-import { LOADED, loadTypeScriptServices } from "../support/services/typescript-services.ts";
 import { Program, run } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 
@@ -54,15 +52,10 @@ function writeProgram(path: string): void {
 }
 
 /** Runs `steps` while `destiny up` serves with these options, and then stops the cluster. */
-async function whileUp(
-  path: string,
-  node: string,
-  options: string[],
-  steps: () => Promise<void>,
-): Promise<void> {
-  const version = (await run(path, node, "--version")).trim();
+async function whileUp(path: string, options: string[], steps: () => Promise<void>): Promise<void> {
+  const { version } = process;
   rmSync(join(path, "cluster"), { recursive: true, force: true });
-  const up = new Program(path, [node, join(path, DESTINY), "up", "--dir", "cluster", ...options]);
+  const up = new Program(path, [process.execPath, join(path, DESTINY), "up", "--dir", "cluster", ...options]);
   const isReady = (): boolean => {
     if (up.child.exitCode !== null) throw new Error(up.output);
     return up.output.includes("Ctrl-C stops");
@@ -79,25 +72,25 @@ async function whileUp(
 function runReadmeExample(path: string): Promise<void> {
   for (const name of ["invoices.ts", "bank.ts"]) writeFileSync(join(path, name), shown("README.md", name));
   const bank = (): Promise<string> => run(path, process.execPath, ...TYPESCRIPT, "bank.ts");
-  return whileUp(path, process.execPath, ["--protocol", "dqpbft", "--program", "invoices.ts"], async () => {
+  return whileUp(path, ["--protocol", "dqpbft", "--program", "invoices.ts"], async () => {
     expect(await bank()).toBe("financed\n");
     expect(await bank()).toBe("INV-17 is already financed\n");
   });
 }
 
-/** Starts three replicas of the ledger with a version of Node, runs the client as both kinds of module, and stops them. */
-async function runProgram(path: string, node: string): Promise<void> {
+/** Starts three replicas of the ledger, runs the client as both kinds of module, and stops them. */
+async function runProgram(path: string): Promise<void> {
   const destiny = join(path, DESTINY);
   for (const key of ["alice.key", "bob.key"]) rmSync(join(path, key), { force: true });
-  const alice = (await run(path, node, destiny, "key", "new", "alice.key")).trim();
-  await run(path, node, destiny, "key", "new", "bob.key");
+  const alice = (await run(path, process.execPath, destiny, "key", "new", "alice.key")).trim();
+  await run(path, process.execPath, destiny, "key", "new", "bob.key");
   writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
   const options = ["--watch", "--replicas", "3", "--program", "ledger.ts", "--with", "balances.json"];
-  await whileUp(path, node, options, async () => {
-    const told = await timed("client.ts", () => run(path, node, ...TYPESCRIPT, "client.ts"));
+  await whileUp(path, options, async () => {
+    const told = await timed("client.ts", () => run(path, process.execPath, ...TYPESCRIPT, "client.ts"));
     expect(told).toBe("alice has 70 left\n");
     // Native code makes a client faster; it needs none.
-    expect(await run(path, node, "--no-addons", ...TYPESCRIPT, "client.cjs")).toContain(
+    expect(await run(path, process.execPath, "--no-addons", ...TYPESCRIPT, "client.cjs")).toContain(
       "alice has 40 left\n",
     );
   });
@@ -117,24 +110,17 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 test("the README's example runs with the installed package", () => runReadmeExample(installed), HANG_MILLIS);
 
-test(
-  "from a clean clone to three replicas of one's own service",
-  () => runProgram(installed, process.execPath),
-  HANG_MILLIS,
-);
+test("from a clean clone to three replicas of one's own service", () => runProgram(installed), HANG_MILLIS);
 
 test(
   "the terminal names the line of a bug, a save mends it, and the open page shows the entry",
-  () => mendBugWhileWatched(installed, process.execPath),
+  () => mendBugWhileWatched(installed),
   HANG_MILLIS,
 );
 
-test.for([22, 24])("the same on Node %i", { timeout: HANG_MILLIS }, async (major) => {
-  const node = await installedNode(major);
-  await runProgram(installed, node);
-  await mendBugWhileWatched(installed, node);
-  expect(await checksumOfPowers(node)).toBe(POWERS_OF_NODE_20);
-  expect(await loadTypeScriptServices(node)).toEqual(LOADED);
+test("an older Node is refused with the version to install", { timeout: HANG_MILLIS }, async () => {
+  const refused = run(installed, await installedNode("24"), join(installed, DESTINY), "status");
+  await expect(refused).rejects.toThrow(/Node 24\.[\d.]+ lacks what is needed: install Node 26 or newer/);
 });
 
 test("the manual's unit test of a service runs with the installed package", async () => {
@@ -254,7 +240,7 @@ test(
       readdirSync(join(home, "node_modules/destiny"), { recursive: true }).map(String).sort();
     expect(filesOf(path)).toEqual(filesOf(installed));
     await runReadmeExample(path);
-    await runProgram(path, process.execPath);
+    await runProgram(path);
   },
   HANG_MILLIS,
 );

@@ -7,9 +7,9 @@ import { installedNode } from "../support/other-node.ts";
 
 const COMPARISON = ["--import", "./tools/typescript-sources.mjs", "lab/benchmarks/node-versions/main.ts"];
 
-/** Compares Node 24 with this Node, or this Node with Node 20. */
+/** Compares this Node with Node 24, which has another engine. Replicas of earlier releases may run on it. */
 async function compare(signal: AbortSignal, ...options: string[]): Promise<[status: number, output: string]> {
-  const other = await installedNode(process.versions.node.startsWith("20.") ? 24 : 20);
+  const other = await installedNode("24");
   const cwd = fileURLToPath(new URL("../..", import.meta.url));
   const child = spawn(process.execPath, [...COMPARISON, "--short", ...options, other], { cwd, signal });
   const chunks: Buffer[] = [];
@@ -18,9 +18,7 @@ async function compare(signal: AbortSignal, ...options: string[]): Promise<[stat
   return [status, Buffer.concat(chunks).toString()];
 }
 
-test("no listed built-in differs between Node 20 and a newer Node", { timeout: 600_000 }, async ({
-  signal,
-}) => {
+test("no listed built-in differs between two versions of Node", { timeout: 600_000 }, async ({ signal }) => {
   const thirds = sampleOf(["0", "1", "2"], 3);
   const [status, output] = await compare(signal, ...(IS_FULL_RUN ? [] : ["--third", ...thirds]));
   expect(status, output).toBe(0);

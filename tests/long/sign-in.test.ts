@@ -99,7 +99,7 @@ async function open(url: string, beside?: Page): Promise<Page> {
 }
 
 async function shows(page: Page, text: string, picture?: string): Promise<void> {
-  // biome-ignore lint/performance/useDomNodeTextContent: textContent would include the page's script
+  // textContent would include the page's script
   await expect.poll(() => page.innerText("body"), PATIENT).toContain(text);
   const pictures = process.env["DESTINY_PICTURES"];
   if (picture && pictures) await page.screenshot({ path: join(pictures, `sign-in-${picture}.png`) });

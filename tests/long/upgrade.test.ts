@@ -5,6 +5,7 @@ import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { IS_FULL_RUN, sampleOf } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
+import { installedNode } from "../support/other-node.ts";
 import { INIT, MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
 import { CURRENT, LAST_RELEASE, RELEASES, releasedBuild } from "../support/releases/released-builds.ts";
 import { installParcels, PARCELS_QUOTA } from "../support/services/parcels.ts";
@@ -112,7 +113,7 @@ test.for(CASES)(
 );
 
 test.for(CASES.filter(({ version }) => version >= "0.5.0"))(
-  "a service with indexes, the time, a quota and live queries loses nothing while $protocol of version $version is upgraded",
+  "a service with indexes, the time, a quota and live queries loses nothing while $protocol of version $version and its Node are upgraded",
   { timeout: HANG_MILLIS },
   async ({ version, commit, protocol, n }) => {
     const released = await releasedBuild(commit);
@@ -126,6 +127,8 @@ test.for(CASES.filter(({ version }) => version >= "0.5.0"))(
     await run(upgrade.folder, process.execPath, main, ...init.split(" "), "--program", before.service);
     const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
 
+    // This is the oldest Node of the releases up to 0.8.0.
+    upgrade.releasedNode = await installedNode("20");
     for (const { id } of cluster.genesis.replicas) upgrade.startReplica(id, released);
     await upgrade.waitUntil(
       "the released replicas run",

@@ -6,6 +6,7 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
+import { EARLY_NODE, installedNode } from "../support/other-node.ts";
 import { MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
 import { CURRENT, releasedBuild } from "../support/releases/released-builds.ts";
 import { done, withCluster } from "../support/releases/released-samples.ts";
@@ -64,6 +65,8 @@ async function found() {
   const released = await releasedBuild("f5a7fcf");
   const cluster = new MixedCluster();
   onTestFinished(() => cluster.close());
+  // Version 0.6.0 cannot run a service in its realm on later releases of Node 26.
+  cluster.releasedNode = await installedNode(EARLY_NODE);
   const { folder } = cluster;
   const first = join(install(join(folder, "released"), released), "first.mjs");
   const program = join(install(join(folder, "now"), CURRENT), "second.mjs");

@@ -7,6 +7,7 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
+import { EARLY_NODE, installedNode } from "../support/other-node.ts";
 import { MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
 import { CURRENT, releasedBuild } from "../support/releases/released-builds.ts";
 import { expressionService, VALUES } from "../support/services/ordinary-expressions.ts";
@@ -35,6 +36,10 @@ function install(folder: string, checkout: string, rules: string | undefined): s
 async function found(checkout: string, rules: string | undefined) {
   const cluster = new MixedCluster();
   onTestFinished(() => cluster.close());
+  // Version 0.6.0 cannot run a service in its realm on later releases of Node 26.
+  cluster.releasedNode = await installedNode(EARLY_NODE);
+  // Under the earlier rules, a service has Node's own modules, so only the software may change.
+  cluster.currentNode = cluster.releasedNode;
   const { folder } = cluster;
   const directory = join(folder, "cluster");
   const first = install(join(folder, "first"), checkout, rules);

@@ -61,7 +61,6 @@ test.runIf(process.platform === "linux")(
   "it keeps no other process; two signals at once, and a log on a full disk, do not keep it from a clean end",
   async () => {
     const { command, pid } = await start(openSync("/dev/full", "w"));
-    // On Node 20, a replica runs `stat` once for the block size of its disk.
     await until("the replica has no child", () => childrenOf(pid).length === 0);
     process.kill(pid, "SIGTERM");
     process.kill(pid, "SIGTERM");

@@ -11,7 +11,7 @@ import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { testService } from "destiny/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
-import { installedNode } from "../support/other-node.ts";
+import { EARLY_NODE, installedNode } from "../support/other-node.ts";
 import { CURRENT } from "../support/releases/released-builds.ts";
 import { costlyService } from "../support/services/costly-service.ts";
 import { first, second } from "../support/services/limited-service.ts";
@@ -40,9 +40,10 @@ type Range = readonly [low: number, high: number];
 /** The smallest size that fails. The guesses are tried first, and a wrong guess only takes time. */
 async function bisect(
   fails: (size: number) => Promise<boolean>,
-  [low, high]: Range,
+  range: Range,
   guesses: readonly number[] = [],
 ): Promise<number> {
+  let [low, high] = range;
   while (high - low > 1) {
     const size = guesses.find((each) => low < each && each < high) ?? (low + high) >> 1;
     [low, high] = (await fails(size)) ? [low, size] : [size, high];
@@ -74,7 +75,7 @@ function writeModule(source: string): string {
 
 /** Replica 0 stays warm, 1 is restarted, 2 has no optimiser, and 3 has another version of Node and no addon. */
 async function startUnequal(module: string): Promise<TestCluster> {
-  const other = await installedNode(process.versions.node.startsWith("24.") ? 22 : 24);
+  const other = await installedNode(EARLY_NODE);
   const cluster = await TestCluster.make({ replicas: 4, protocol: "dqpbft", module, service: ID });
   onTestFinished(() => cluster.close());
   const nodes = [

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { LOADED, loadTypeScriptServices } from "../support/services/typescript-services.ts";
 
 test("a service in TypeScript loads from every kind of folder", async () => {
-  expect(await loadTypeScriptServices(process.execPath)).toEqual(LOADED);
+  expect(await loadTypeScriptServices()).toEqual(LOADED);
 });
 
 test("the loader of TypeScript and the client library load without native code", async () => {

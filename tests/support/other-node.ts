@@ -5,9 +5,12 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { downloadEnvironment } from "./download-environment.ts";
 
-/** The program of a major version of Node. It is installed once into ~/.cache/destiny, by micromamba or else by npm. */
-export async function installedNode(major: number): Promise<string> {
-  const folder = join(homedir(), `.cache/destiny/node-${major}`);
+/** An early release of the oldest supported Node. Its built-ins differ from those of later releases. */
+export const EARLY_NODE = "26.1.0";
+
+/** The program of a version of Node. It is installed once into ~/.cache/destiny, by micromamba or else by npm. */
+export async function installedNode(version: string): Promise<string> {
+  const folder = join(homedir(), `.cache/destiny/node-${version}`);
   const name = `node-${process.platform}-${process.arch}`;
   const hasMicromamba = spawnSync("micromamba", ["--version"]).status === 0;
   const prefix = hasMicromamba ? join(folder, "conda") : join(folder, "node_modules", name);
@@ -16,7 +19,8 @@ export async function installedNode(major: number): Promise<string> {
   mkdirSync(folder, { recursive: true });
   const run = promisify(execFile);
   if (hasMicromamba)
-    await run("micromamba", ["create", "-y", "-p", prefix, "-c", "conda-forge", `nodejs=${major}`]);
-  else await run("npm", ["install", "--prefix", folder, `${name}@${major}`], { env: downloadEnvironment() });
+    await run("micromamba", ["create", "-y", "-p", prefix, "-c", "conda-forge", `nodejs=${version}`]);
+  else
+    await run("npm", ["install", "--prefix", folder, `${name}@${version}`], { env: downloadEnvironment() });
   return node;
 }

@@ -14,8 +14,6 @@ function configurationOf(files) {
     isolate: false,
     testTimeout: 60_000,
     experimental: { viteModuleRunner: false, nodeLoader: false },
-    // These tests end before most optimised code has repaid its compilation.
-    execArgv: process.versions.node.startsWith("20.") ? ["--interrupt-budget=1000000"] : [],
     setupFiles: ["tools/typescript-sources.mjs"],
   };
   const processes = { name: "processes", include: files.filter((file) => !isUnit(file)) };

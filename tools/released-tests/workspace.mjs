@@ -19,6 +19,8 @@ const COPIED = [
 ];
 /** These are relative links to the workspaces, so their copies lead to the copied packages. */
 const OWN_MODULES = ["@destiny", "destiny"];
+/** The programs of the releases were written with these versions of their libraries. */
+const RELEASED_LIBRARIES = { zod: "zod-4.6", arktype: "arktype-2" };
 
 /** Copies the built checkout into an empty folder. Dependencies are linked. */
 export function copyCheckout(folder) {
@@ -28,7 +30,8 @@ export function copyCheckout(folder) {
   execFileSync("cp", ["-RP", ...COPIED, folder], { cwd: ROOT });
   execFileSync("cp", ["-RP", ...OWN_MODULES, linked], { cwd: installed });
   for (const name of readdirSync(installed))
-    if (!OWN_MODULES.includes(name)) symlinkSync(join(installed, name), join(linked, name));
+    if (!OWN_MODULES.includes(name))
+      symlinkSync(join(installed, RELEASED_LIBRARIES[name] ?? name), join(linked, name));
 }
 
 const git = (...args) => execFileSync("git", args, { cwd: ROOT, encoding: "utf8" });

@@ -141,7 +141,7 @@ async function longestTurn(work: Promise<unknown>): Promise<number> {
   const ended = work.then(() => {
     running = false;
   });
-  for (let last = process.hrtime.bigint(); running; ) {
+  for (let last = process.hrtime.bigint(); running;) {
     await nextTurn();
     const now = process.hrtime.bigint();
     longest = Math.max(longest, Number(now - last) / 1000);

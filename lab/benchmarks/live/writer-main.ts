@@ -23,7 +23,7 @@ async function writeNext(): Promise<Written> {
 
 process.on("message", async ({ count, rate }: Series) => {
   const writes: Promise<Written>[] = [];
-  for (const start = now(); writes.length < count; ) {
+  for (const start = now(); writes.length < count;) {
     writes.push(writeNext());
     await sleep(Math.max(0, start + (1_000 * writes.length) / rate - now()));
   }

@@ -42,7 +42,7 @@ export class Pages {
    */
   async run(rate: number, seconds: number): Promise<number[]> {
     const delays: Promise<number>[] = [];
-    for (const start = performance.now(); delays.length < rate * seconds; ) {
+    for (const start = performance.now(); delays.length < rate * seconds;) {
       const due = start + (delays.length * 1_000) / rate;
       if (due > performance.now()) await sleep(due - performance.now());
       delays.push(this.#raise(due));

@@ -21,7 +21,7 @@ const REQUESTS = {
   /** The results of a case's calls, until it returns nothing. */
   results(at: number, size: number): unknown[] {
     subjectAt(at).prepare(size);
-    for (const results = []; ; ) {
+    for (const results = []; ;) {
       const { outcome, error } = subjectAt(at).run(1);
       if (outcome?.ok !== true) throw error;
       const result: unknown = JSON.parse(Buffer.from(outcome.result).toString());

@@ -22,7 +22,7 @@ type Sample = Cost & Ending & { readonly size: number };
 /** Single runs with growing operands. */
 function grow(subject: Subject): Sample[] {
   const samples: Sample[] = [];
-  for (let size = SIZE_MIN; subject.prepare(size); ) {
+  for (let size = SIZE_MIN; subject.prepare(size);) {
     let sample = subject.sample(1);
     // A garbage collection or a compilation may have caused that time.
     if (sample.millis > SAMPLE_MAX.millis && size <= 2_048 && subject.prepare(size))
@@ -72,7 +72,7 @@ function ofRepetitions(
   if (!subject.prepare(size)) return [];
   const idle = subject.run(0);
   let estimate: Estimate[] = [];
-  for (let count = 1; ; ) {
+  for (let count = 1; ;) {
     const sample = steadySample(() => subject[kind](count), millis);
     if (sample.outcome?.ok !== true) return estimate;
     const factor = 1 / Math.max(sample.share - idle.plainShare, sample.share / 100);

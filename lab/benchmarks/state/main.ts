@@ -210,7 +210,7 @@ async function putUntil(
   let done = 0;
   let longest = 0;
   const one = async (): Promise<void> => {
-    for (let now = performance.now(); !isOver; ) {
+    for (let now = performance.now(); !isOver;) {
       done += 1;
       await client.submit([put((done * 7_919) % keys, VALUE_BYTES, done % 256)]);
       const next = performance.now();

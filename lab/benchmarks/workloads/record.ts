@@ -6,15 +6,7 @@ export const WATCHES = 1_000;
 export const READERS = 64;
 
 type Figure =
-  | "create"
-  | "list"
-  | "eventP50"
-  | "eventP99"
-  | "eventCpu"
-  | "reads"
-  | "readCpu"
-  | "range"
-  | "memory";
+  "create" | "list" | "eventP50" | "eventP99" | "eventCpu" | "reads" | "readCpu" | "range" | "memory";
 
 /** Times in milliseconds, processor time in microseconds, reads per second, and memory in MB. */
 export type WorkloadFigures = Partial<Record<Figure, number>>;

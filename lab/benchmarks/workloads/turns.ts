@@ -82,7 +82,7 @@ export async function watchTurn(
     );
     const cpuBefore = cpuMillisOf(pids);
     const puts: Promise<unknown>[] = [];
-    for (const start = performance.now(); puts.length < seconds * rate; ) {
+    for (const start = performance.now(); puts.length < seconds * rate;) {
       const early = start + (1_000 * puts.length) / rate - performance.now();
       if (early > 0) await sleep(early);
       const key = keys[puts.length % WATCHES] as Buffer;

@@ -1,11 +1,7 @@
 /* The Node-API half: copies arguments, runs batches on libuv's pool, hands back bytes. All cryptography is in bls.c. */
-#include <fcntl.h>
 #include <node_api.h>
 #include <stdlib.h>
 #include <string.h>
-#ifndef _WIN32
-#include <unistd.h>
-#endif
 #include <uv.h>
 
 #include "bls.h"
@@ -290,25 +286,6 @@ static napi_value prefetch_file_pages(napi_env env, napi_callback_info info) {
   return NULL;
 }
 
-/* Replaces this process by a program. Its path and its arguments each end with a zero byte. Returns only if that fails. */
-static napi_value replace_process(napi_env env, napi_callback_info info) {
-  struct bytes a[ARGUMENTS_MAX] = {{0}};
-  if (!read_arguments(env, info, a, 1)) return NULL;
-  if (a[0].length == 0 || a[0].data[a[0].length - 1] != 0) return refuse(env, "strings that end with a zero byte expected");
-#ifndef _WIN32
-  char **arguments = calloc(a[0].length + 1, sizeof(char *));
-  if (arguments == NULL) return refuse(env, "out of memory");
-  for (size_t at = 0, count = 0; at < a[0].length; at += strlen((char *)a[0].data + at) + 1) {
-    arguments[count++] = (char *)a[0].data + at;
-  }
-  /* Node marks all descriptors to be closed at this point, the three standard streams too. */
-  for (int fd = 0; fd < 3; fd += 1) fcntl(fd, F_SETFD, 0);
-  execv(arguments[0], arguments);
-  free(arguments);
-#endif
-  return NULL;
-}
-
 static napi_value has_stop_signal(napi_env env, napi_callback_info info) {
   napi_value seen;
   return napi_get_boolean(env, stop_signals_seen(), &seen) == napi_ok ? seen : NULL;
@@ -373,7 +350,6 @@ NAPI_MODULE_INIT() {
       {"prepareKey", NULL, prepare_key, NULL, NULL, NULL, napi_enumerable, NULL},
       {"verifyPrepared", NULL, verify_prepared, NULL, NULL, NULL, napi_enumerable, NULL},
       {"verifyPreparedScalar", NULL, verify_scalar, NULL, NULL, NULL, napi_enumerable, NULL},
-      {"replaceProcess", NULL, replace_process, NULL, NULL, NULL, napi_enumerable, NULL},
       {"hasStopSignal", NULL, has_stop_signal, NULL, NULL, NULL, napi_enumerable, NULL},
       {"setStackSize", NULL, set_stack_size, NULL, NULL, NULL, napi_enumerable, NULL},
       {"exitFailed", NULL, exit_failed, NULL, NULL, NULL, napi_enumerable, NULL},

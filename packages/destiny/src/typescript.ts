@@ -1,4 +1,4 @@
-// `node --import destiny/typescript program.ts`: Node 20 runs TypeScript as newer versions do by themselves.
+// `node --import destiny/typescript program.ts`: Node loads TypeScript as a replica does.
 import { importAdvice } from "@destiny/runtime/loading/import-advice";
 import { loadTypeScript } from "@destiny/runtime/loading/load-typescript";
 

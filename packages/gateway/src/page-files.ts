@@ -1,4 +1,4 @@
-import { readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 
 /** A file of the live page, with its response headers. */
 export interface PageFile {
@@ -29,11 +29,16 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
 const FOLDER: URL = new URL("../dist/page/", import.meta.url);
 const cachedBodies = new Map<string, Uint8Array>();
 
+async function read(path: string): Promise<Uint8Array> {
+  await using file = await open(new URL(path.slice(1), FOLDER));
+  return await file.readFile();
+}
+
 /** Returns a file of the live page, or null if the path is unknown or not built. Files are cached. */
 export async function pageFile(path: string): Promise<PageFile | null> {
   const type = CONTENT_TYPES[path];
   if (type === undefined) return null;
-  const body = cachedBodies.get(path) ?? (await readFile(new URL(path.slice(1), FOLDER)).catch(() => null));
+  const body = cachedBodies.get(path) ?? (await read(path).catch(() => null));
   if (body === null) return null;
   cachedBodies.set(path, body);
   const headers = {

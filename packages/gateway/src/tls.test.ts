@@ -110,7 +110,7 @@ const secure = (options: ConnectionOptions = client): TLSSocket =>
 /** All that arrives until the connection closes. */
 function received(socket: Socket): Promise<string> {
   const chunks: Buffer[] = [];
-  socket.on("data", (chunk) => chunks.push(chunk)).on("error", () => undefined);
+  socket.on("data", (chunk: Buffer) => chunks.push(chunk)).on("error", () => undefined);
   return new Promise((resolve) => socket.on("close", () => resolve(chunks.join(""))));
 }
 

@@ -129,7 +129,7 @@ test.runIf(CAN_MOUNT)(
     const { disks, directory, db } = await open({ featureLevel: 5 });
     await db.range({ prefix: "" });
     const put = (key: string) => db.put(key, NOISE.subarray(0, 200_000)).then(() => "ok", String);
-    for (let refused = 0; refused < 50; ) {
+    for (let refused = 0; refused < 50;) {
       refused = (await put("a")).includes("disks are nearly full") ? refused + 1 : 0;
       expect(disks.ended).toEqual([]);
     }

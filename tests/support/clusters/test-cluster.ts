@@ -14,9 +14,6 @@ import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "../until.ts";
 
-/** The replicas of a test end before most optimised code has repaid its compilation. */
-const LATE_OPTIMISATION = process.versions.node.startsWith("20.") ? ["--interrupt-budget=200000"] : [];
-
 const STATUS_MILLIS_MAX = 20_000;
 
 /** The size of a cluster in a test of faults: f = 2 in a full run, and f = 1 otherwise. */
@@ -69,7 +66,7 @@ export class TestCluster {
     const local = await temporary.found(full, {
       program,
       service,
-      runtimeOptions: [...LATE_OPTIMISATION, ...runtimeOptions],
+      runtimeOptions,
       onLost: ({ id, logPath }, exit) =>
         lost.push(`replica ${id} ${describeExit(exit)}: ${readFileSync(logPath, "utf8").slice(-2_000)}`),
     });

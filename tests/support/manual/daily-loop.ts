@@ -28,9 +28,9 @@ export default defineService({
  * Does what an author does in a folder where the package is installed: calls a service with a bug, mends the
  * line that the terminal names, and looks at the page.
  */
-export async function mendBugWhileWatched(installed: string, node: string): Promise<void> {
+export async function mendBugWhileWatched(installed: string): Promise<void> {
   const folder = mkdtempSync(join(installed, "debts-"));
-  const destiny = [node, join(installed, "node_modules/.bin/destiny")];
+  const destiny = [process.execPath, join(installed, "node_modules/.bin/destiny")];
   const call = (...args: string[]) => run(folder, ...destiny, "call", ...args, "--dir", "cluster");
   writeFileSync(join(folder, "debts.ts"), SERVICE);
   const flags = ["--watch", "--replicas", "3", "--dir", "cluster", "--program", "debts.ts"];

@@ -6,6 +6,7 @@ import { pathToFileURL } from "node:url";
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { Program } from "../shell.ts";
 import { pause, until } from "../until.ts";
+import { CURRENT } from "./released-builds.ts";
 
 /** How long one step of an upgrade may take. */
 export const STEP_MILLIS = 120_000;
@@ -77,6 +78,10 @@ export class MixedCluster {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-upgrade-"));
   /** The options of Node for the replicas that start from now on. */
   readonly nodeOptions: string[] = [];
+  /** The program of Node for the replicas of releases. */
+  releasedNode: string = process.execPath;
+  /** The same for the replicas of this checkout. */
+  currentNode: string = process.execPath;
   readonly #replicas = new Map<number, Program>();
   readonly #writers: Program[] = [];
 
@@ -88,7 +93,7 @@ export class MixedCluster {
 
   startReplica(id: number, checkout: string, ...options: string[]): void {
     const main = join(checkout, "packages/cli/dist/main.js");
-    const node = [process.execPath, ...this.nodeOptions];
+    const node = [checkout === CURRENT ? this.currentNode : this.releasedNode, ...this.nodeOptions];
     const command = [...node, main, "start", "--config", `cluster/replica-${id}`, ...options];
     writeFileSync(join(this.folder, STARTING), "");
     this.#replicas.set(id, new Program(this.folder, command));

@@ -18,7 +18,8 @@ export const LOAD_KEYS: readonly string[] = Array.from({ length: 2_000 }, (_, i)
 const folder = mkdtempSync(join(tmpdir(), "destiny-released-"));
 mkdirSync(join(folder, "node_modules"));
 symlinkSync(join(CURRENT, "packages/destiny"), join(folder, "node_modules/destiny"));
-symlinkSync(join(CURRENT, "node_modules/zod"), join(folder, "node_modules/zod"));
+// The digests of the samples' programs cover this version of Zod.
+symlinkSync(join(CURRENT, "node_modules/zod-4.6"), join(folder, "node_modules/zod"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 /** The folder with the samples of a version, in which `destiny` and `zod` can be imported. */

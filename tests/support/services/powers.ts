@@ -2,11 +2,11 @@ import { run } from "../shell.ts";
 
 const built = (path: string): URL => new URL(`../../../packages/${path}.js`, import.meta.url);
 
-/** What {@link checksumOfPowers} gives under Node 20. Node 24 by itself computes 39 of the 360 powers differently. */
+/** What {@link checksumOfPowers} gives under Node 20. Later versions by themselves compute some of the powers differently. */
 export const POWERS_OF_NODE_20 = "2155055876";
 
 /** A checksum of the powers that a command computes at feature level 4, under this program of Node. */
-export function checksumOfPowers(node: string): Promise<string> {
+export function checksumOfPowers(): Promise<string> {
   const program = `
     import { crc32 } from "node:zlib";
     import { defineService } from "${built("destiny/dist/index")}";
@@ -15,5 +15,5 @@ export function checksumOfPowers(node: string): Promise<string> {
     const loans = defineService({ name: "loans", initial: () => ({}), commands: { plan } });
     const service = guardService(loans.create(), { featureLevel: 4 }, () => undefined);
     process.stdout.write(String(crc32(service.apply(loans.command("plan", 0.05 / 12)))));`;
-  return run(import.meta.dirname, node, "--input-type=module", "--eval", program);
+  return run(import.meta.dirname, process.execPath, "--input-type=module", "--eval", program);
 }

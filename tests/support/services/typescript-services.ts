@@ -24,13 +24,13 @@ const CASES: readonly (readonly [string, string | undefined, string])[] = [
   ["module/enum.ts", "module", "\nexport enum Colour { Red }"],
 ];
 
-/** What {@link loadTypeScriptServices} returns on every version of Node. */
+/** What {@link loadTypeScriptServices} returns. */
 export const LOADED: readonly string[] = CASES.map(([path]) =>
   path.endsWith("enum.ts") ? `${path}: refused at enum.ts:2` : `${path}: loaded`,
 );
 
 /** Loads services in TypeScript from all kinds of folders with this executable of Node. Returns the lines that it printed. */
-export async function loadTypeScriptServices(node: string): Promise<readonly string[]> {
+export async function loadTypeScriptServices(): Promise<readonly string[]> {
   const folder = mkdtempSync(join(tmpdir(), "destiny-typescript-"));
   try {
     for (const [path, type, source] of CASES) {
@@ -50,7 +50,9 @@ export async function loadTypeScriptServices(node: string): Promise<readonly str
         console.log(path + ": " + (await loadService(path).then(({ name }) => name, refused)));
       }`,
     );
-    return (await run(folder, node, "main.mjs", ...CASES.map(([path]) => path))).trim().split("\n");
+    return (await run(folder, process.execPath, "main.mjs", ...CASES.map(([path]) => path)))
+      .trim()
+      .split("\n");
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

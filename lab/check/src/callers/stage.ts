@@ -105,7 +105,7 @@ export class Stage {
 
   /** Repeats a step with pauses, until it has begun after the trouble and has resolved with true. */
   async repeat(step: () => Promise<boolean>): Promise<void> {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       await pause(this.timing, this.random.below(PAUSE_MILLIS_MAX));
       const { isTroubled } = this;
       isDone = (await step()) && !isTroubled;

@@ -133,7 +133,7 @@ export function healMachines({ epochs, machines, faulty }: EpochCluster): void {
 function complete(cluster: EpochCluster, operator: Operator): void {
   const correct = () => cluster.machines.filter(({ number }) => !cluster.faulty.has(number));
   healMachines(cluster);
-  for (let epochs = 0; !operator.isDone; ) {
+  for (let epochs = 0; !operator.isDone;) {
     demand(
       epochs < cluster.epochs.length,
       "L13 change",

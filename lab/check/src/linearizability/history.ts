@@ -15,9 +15,7 @@ export interface Operation {
 }
 
 export type Action =
-  | { readonly type: "put"; readonly value: string }
-  | { readonly type: "get" }
-  | { readonly type: "delete" };
+  { readonly type: "put"; readonly value: string } | { readonly type: "get" } | { readonly type: "delete" };
 
 /** A put or a delete says whether the key had a value before; a get says which. */
 export type Answer =

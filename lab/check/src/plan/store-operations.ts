@@ -19,8 +19,7 @@ export type KeyStep =
 
 /** A range covers the keys from `key` on that begin with {@link STORE_PREFIX}. */
 export type PlannedStep =
-  | KeyStep
-  | { readonly type: "range" | "deleteRange"; readonly key: string; readonly limit: number };
+  KeyStep | { readonly type: "range" | "deleteRange"; readonly key: string; readonly limit: number };
 
 export interface PlannedComparison {
   readonly key: string;

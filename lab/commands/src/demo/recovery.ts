@@ -42,7 +42,7 @@ export async function restartAndCompare(
   const since = (): number => (performance.now() - startedAt) / 1000;
   await Promise.all(replicas.map((replica) => cluster.startReplica(replica)));
   const servingSeconds = since();
-  for (let commands = 0; since() * 1000 < PATIENCE_MILLIS; ) {
+  for (let commands = 0; since() * 1000 < PATIENCE_MILLIS;) {
     const statuses = await fetchStatuses(cluster.genesis);
     const different = divergences(statuses);
     if (different.length > 0) throw new Failure(`THE REPLICAS DISAGREE: ${different.join("; ")}`);

@@ -45,7 +45,7 @@ async function stop(): Promise<void> {
   tellSample();
   tell({ type: "done", misbehaviour: generator?.misbehaviour ?? 0 });
   await generator?.close();
-  process.disconnect();
+  process.disconnect?.();
 }
 
 function tellSample(): void {

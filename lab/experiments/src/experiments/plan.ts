@@ -11,7 +11,7 @@ export function plannedCourse(about: Omit<Course, "next">, begin: () => Plan<unk
     ...about,
     next(outcomeOf) {
       const plan = begin();
-      for (let step = plan.next([]); !step.done; ) {
+      for (let step = plan.next([]); !step.done;) {
         const outcomes = step.value.map(outcomeOf);
         const missing = step.value.filter((_, index) => outcomes[index] === undefined);
         if (missing.length > 0) return missing;

@@ -33,7 +33,7 @@ const RUNTIME_OPTIONS = [
   "--initial-old-space-size=1000",
   `--max-old-space-size=${HEAP_MEBIBYTES_MAX}`,
   // Otherwise V8 marks the whole heap after each 64 MiB of buffers. Other versions may not know the option.
-  ...(/^2[46]\./.test(process.versions.node)
+  ...(process.versions.node.startsWith("26.")
     ? ["--external-memory-accounted-in-global-limit", "--no-incremental-marking"]
     : []),
 ];

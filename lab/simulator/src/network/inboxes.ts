@@ -125,7 +125,7 @@ export class Inboxes<Item> {
   #gather(last: number): number {
     const chunks = this.#chunks;
     let count = 0;
-    for (let end = last; end !== 0; ) {
+    for (let end = last; end !== 0;) {
       if (count + CHUNK > this.#entries.length) {
         this.#entries = doubled(this.#entries);
         this.#spare = doubled(this.#spare);

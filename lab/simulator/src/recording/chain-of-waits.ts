@@ -49,7 +49,7 @@ export function chainOfWaits(recording: Recording, id: EventId): Chain | null {
   const pieces: (readonly Stage[])[] = [
     [stageOf(command, ["processor", command.end, "the client verifies the answer"])],
   ];
-  for (let step = walk.stepOf(command.answer); step !== undefined; ) {
+  for (let step = walk.stepOf(command.answer); step !== undefined;) {
     const { stages, before } = walk.pieceBefore(step);
     pieces.push(stagesOfStep(recording, step), stages);
     step = before;
@@ -145,7 +145,7 @@ class Walk {
     const causes: Cause[] = [];
     const pieces: (readonly Stage[])[] = [];
     const trail = () => ({ causes, stages: pieces.reverse().flat() });
-    for (let later = step; ; ) {
+    for (let later = step; ;) {
       const cause = this.#causeOf(later);
       if (cause === undefined) {
         pieces.push([this.#unknown(later)]);

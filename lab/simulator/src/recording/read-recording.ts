@@ -52,7 +52,7 @@ export function* recordingLines({ header, events }: Recording): Generator<string
 }
 
 function* linesOf(text: string): Generator<string, undefined> {
-  for (let start = 0; start < text.length; ) {
+  for (let start = 0; start < text.length;) {
     const found = text.indexOf("\n", start);
     const end = found < 0 ? text.length : found;
     const line = text.slice(start, end).trim();

@@ -188,7 +188,7 @@ function openingOnOldPrimary(): AgreementCluster {
 
 /** Moments from when the departures have arrived until the NewView has. */
 function* momentsOfOpening(): Iterable<Micros> {
-  for (let moment = 10 * MILLISECOND; moment < 45 * MILLISECOND; ) {
+  for (let moment = 10 * MILLISECOND; moment < 45 * MILLISECOND;) {
     yield moment;
     moment += moment % (10 * MILLISECOND) < MILLISECOND ? 25 : MILLISECOND;
   }

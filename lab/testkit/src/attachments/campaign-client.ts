@@ -138,7 +138,7 @@ export class CampaignClient {
     const { log, tick } = this.#world;
     class Ticks {
       constructor(millis: number, callback: () => void) {
-        for (const end = log.clock + millis; log.clock < end; ) tick();
+        for (const end = log.clock + millis; log.clock < end;) tick();
         callback();
       }
       stop(): void {}

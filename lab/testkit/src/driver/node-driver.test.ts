@@ -136,7 +136,7 @@ class NodeBench implements DriverBench {
   }
 
   async settle(): Promise<void> {
-    for (let before = -1; before !== this.#activity || this.#disk?.idle === false; ) {
+    for (let before = -1; before !== this.#activity || this.#disk?.idle === false;) {
       before = this.#activity;
       await sleep(REST_MILLIS);
     }

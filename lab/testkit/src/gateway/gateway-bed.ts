@@ -196,7 +196,7 @@ export class GatewayBed {
     signal,
     present,
   }: EventStreamOptions<T>): AsyncGenerator<T> {
-    for (let position = Number(after); signal?.aborted !== true; ) {
+    for (let position = Number(after); signal?.aborted !== true;) {
       if (position < this.expired) throw new CursorTooOldError(position, this.expired);
       const event = this.#local.events[position];
       if (event === undefined) {

@@ -59,7 +59,7 @@ async function search(
   last: number,
   options: DetectOptions,
 ): Promise<Found | null> {
-  for (let first = from; first <= last; ) {
+  for (let first = from; first <= last;) {
     const objection = await firstObjection(editsOf(bug), bug, { first, last }, options.played);
     if (objection === null) break;
     const { seed } = objection;

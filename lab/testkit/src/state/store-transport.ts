@@ -50,7 +50,7 @@ export class StoreTransport {
     signal,
     present,
   }: EventStreamOptions<T>): AsyncGenerator<T> {
-    for (let number = Number(after); !this.#isClosed && signal?.aborted !== true; ) {
+    for (let number = Number(after); !this.#isClosed && signal?.aborted !== true;) {
       const event = this.#store.events[number];
       if (event === undefined) {
         await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { basename, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { create } from "tar";
+import { createSync } from "tar";
 import { UsageError } from "../output/failure.ts";
 
 /** The top folder of the installed package, or of a checkout. */
@@ -27,7 +27,7 @@ export async function packOwnCopy(file: string, signal: AbortSignal): Promise<vo
     const paths = readdirSync(stage, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && !entry.name.startsWith("."))
       .map((entry) => relative(stage, join(entry.parentPath, entry.name)));
-    create({ ...ARCHIVE, file, cwd: stage, sync: true }, paths.sort());
+    createSync({ ...ARCHIVE, file, cwd: stage }, paths.sort());
   } finally {
     rmSync(stage, { recursive: true, force: true });
   }

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { csvCell, csvLine, markedText } from "./csv-text.ts";
 
@@ -23,7 +23,7 @@ test("what a spreadsheet would run or convert is marked, and other values stay a
   expect(["'s-Hertogenbosch", "'90s"].map(markedText)).toEqual([undefined, undefined]);
 });
 
-test("every text comes back, and its cell has no control character and begins no formula", () => {
+test("every text comes back, and its cell has no control character and begins no formula", async () => {
   const unit = fc.constantFrom(..."'\"=;,\n\r\t 0ea\\\u001b\u009b\u202e\ud800");
   const holds = (text: string): void => {
     const cell = Buffer.from(csvCell(text)).toString();
@@ -31,5 +31,5 @@ test("every text comes back, and its cell has no control character and begins no
     expect(JSON.parse(csvCell([text]))).toEqual([text]);
     expect(cell + csvCell([text])).not.toMatch(/(?!\n)[\p{Cc}\u202e]|(^|[;\n])[ "]*=/u);
   };
-  fc.assert(fc.property(fc.string({ unit, maxLength: 5 }), holds), { seed: 1, numRuns: 3_000 });
+  await fc.assert(fc.property(fc.string({ unit, maxLength: 5 }), holds), { seed: 1, numRuns: 3_000 });
 });

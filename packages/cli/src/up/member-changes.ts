@@ -7,8 +7,7 @@ import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 
 /** A change of members that the live page can ask for. */
 export type MemberChange =
-  | { readonly type: "add" }
-  | { readonly type: "replace" | "remove"; readonly member: number };
+  { readonly type: "add" } | { readonly type: "replace" | "remove"; readonly member: number };
 
 /**
  * Makes the changes of members that the live page asks for, one at a time, and reports the progress of the

@@ -1,5 +1,5 @@
 import { lookup, Resolver } from "node:dns/promises";
-import { readFile } from "node:fs/promises";
+import { open } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
 import { Countdown } from "@destiny/system/time/running-time";
@@ -81,10 +81,15 @@ export class NameLookup {
   }
 }
 
+async function textOf(path: string): Promise<string> {
+  await using file = await open(path);
+  return await file.readFile("utf8");
+}
+
 const processLookup = new NameLookup({
   system: async (host) => (await lookup(host, { all: true })).map(({ address }) => address),
   direct: async (host) => {
-    const written = addressesInHosts(await readFile(readHostsFile(), "utf8").catch(() => ""), host);
+    const written = addressesInHosts(await textOf(readHostsFile()).catch(() => ""), host);
     return written.length > 0 ? written : askNameServers(host);
   },
   patienceMillis: PATIENCE_MILLIS,

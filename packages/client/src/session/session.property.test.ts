@@ -3,7 +3,7 @@ import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { CONTENDED, IDLE } from "@destiny/testkit/client/gated-stage";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { OverloadedError } from "../client-errors.ts";
 
@@ -115,8 +115,8 @@ class Chaos {
   }
 }
 
-test("whatever happens, everything settles exactly once, nothing unproven is believed, nothing executes twice", () => {
-  fc.assert(
+test("whatever happens, everything settles exactly once, nothing unproven is believed, nothing executes twice", async () => {
+  await fc.assert(
     fc.property(fc.nat(), fc.integer({ min: 20, max: 150 }), (seed, steps) => {
       const chaos = new Chaos(seed);
       for (let i = 0; i < steps; i += 1) chaos.step();

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MalformedOperation } from "../service/interface/service.ts";
 import { encodeOutcome } from "../wire/clients/reply.ts";
@@ -86,12 +86,12 @@ test("an operation cut short, with more behind it, or of another kind is malform
   expect(decodeValue(service.query(encodeGet("key")))).toEqual(utf8("value"));
 });
 
-test("arbitrary bytes are an operation or malformed, and nothing else is ever thrown", () => {
+test("arbitrary bytes are an operation or malformed, and nothing else is ever thrown", async () => {
   const service = new KeyValue({ pageCount: 2 });
   const near = fc
     .tuple(fc.constantFrom(1, 2, 3), fc.uint8Array({ maxLength: 3 }), fc.uint8Array({ maxLength: 8 }))
     .map(([tag, key, rest]) => Uint8Array.of(tag, key.length, 0, 0, 0, ...key, ...rest));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 20 }), near), (bytes) => {
       try {
         service.apply(bytes);

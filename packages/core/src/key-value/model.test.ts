@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
 import { intervalOfPrefix, NO_BYTES, type Selection } from "./bytes.ts";
@@ -257,7 +257,7 @@ function act(
   model.finish();
 }
 
-test("results and events equal those of a plain map, with transactions, leases, and keys from before the revisions", () => {
+test("results and events equal those of a plain map, with transactions, leases, and keys from before the revisions", async () => {
   const history = fc.property(
     fc.array(key, { maxLength: 4 }),
     fc.array(action, { maxLength: 40, size: "max" }),
@@ -282,7 +282,7 @@ test("results and events equal those of a plain map, with transactions, leases, 
       expect(store.service.state.size).toBe(model.keys.size);
     },
   );
-  fc.assert(history, { seed: 1, numRuns: 120 });
+  await fc.assert(history, { seed: 1, numRuns: 120 });
 });
 
 function etcdOperation(...success: EtcdStep[]): Uint8Array {
@@ -303,7 +303,7 @@ function copiesOf({ events }: Model): Map<string, Stored>[] {
   return copies;
 }
 
-test("a history changes no result or event, counts one revision for each operation, and shows every old revision", () => {
+test("a history changes no result or event, counts one revision for each operation, and shows every old revision", async () => {
   const history = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
     const store = new StoreInMemory();
     const model = new Model();
@@ -327,5 +327,5 @@ test("a history changes no result or event, counts one revision for each operati
       expect(decodeEtcdResult(store.query(read))).toEqual(expected);
     }
   });
-  fc.assert(history, { seed: 2, numRuns: 60 });
+  await fc.assert(history, { seed: 2, numRuns: 60 });
 });

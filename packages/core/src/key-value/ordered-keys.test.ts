@@ -1,5 +1,5 @@
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Entry } from "../state-tree/page-bytes.ts";
 import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
@@ -23,7 +23,7 @@ const change = fc.record({
 });
 const look = fc.record({ from: number, to: number, count: fc.nat(40), reverse: fc.boolean() });
 
-test("the tree lists what a sorted array lists while it grows and shrinks, and leaves no node behind", () => {
+test("the tree lists what a sorted array lists while it grows and shrinks, and leaves no node behind", async () => {
   const history = fc.property(fc.array(fc.tuple(change, look), { maxLength: 12, size: "max" }), (rounds) => {
     const { tree } = new StoreInMemory();
     const model = new Set<string>();
@@ -49,10 +49,10 @@ test("the tree lists what a sorted array lists while it grows and shrinks, and l
     // Only the entry that names the root may remain.
     expect([...tree.entries()].length).toBeLessThanOrEqual(1);
   });
-  fc.assert(history, { seed: 1, numRuns: 40 });
+  await fc.assert(history, { seed: 1, numRuns: 40 });
 });
 
-test("adding and taking many keys at once leaves the same nodes as one key at a time", () => {
+test("adding and taking many keys at once leaves the same nodes as one key at a time", async () => {
   const history = fc.property(fc.array(change, { maxLength: 12, size: "max" }), (rounds) => {
     const single = new StoreInMemory();
     const batched = new StoreInMemory();
@@ -68,7 +68,7 @@ test("adding and taking many keys at once leaves the same nodes as one key at a 
     }
     expect(batched.dump()).toEqual(single.dump());
   });
-  fc.assert(history, { seed: 1, numRuns: 15 });
+  await fc.assert(history, { seed: 1, numRuns: 15 });
 });
 
 function addToBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[]): void {

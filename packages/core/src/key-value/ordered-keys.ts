@@ -84,7 +84,7 @@ export class OrderedKeys {
    */
   addAll(entries: readonly Entry[], fillsLeaves = false): void {
     const bytesMax = fillsLeaves ? TWO_LEAVES_BYTES : NODE_BYTES_MAX;
-    for (let next = 0; next < entries.length; ) {
+    for (let next = 0; next < entries.length;) {
       const trail = this.#descend((entries[next] as Entry).key);
       const { id, node } = trail.pop() as Visit;
       const run = runOf(entries, next, trail, bytesMax - node.length);

@@ -259,7 +259,7 @@ test("on a distant link in TCP's slow start, the second message of 1 MB leaves a
   link.push("first", 1e6, BULK);
   // TCP sends ten packets in its first round trip, and one more for each acknowledged packet.
   const inKernel = released(link);
-  for (let tcpWindow = 14_480, credit = 0; inKernel.length > 0; ) {
+  for (let tcpWindow = 14_480, credit = 0; inKernel.length > 0;) {
     uplink.now += 100_000;
     const sent = Math.min(tcpWindow, link.inFlightBytes - credit);
     credit = credit + sent;

@@ -145,7 +145,7 @@ export function encodeGroup(
  */
 export function* groupsFrom(log: SaltedDevice, { segment, offset }: Place): Generator<Group> {
   const read = bufferedReader(log.device, segment);
-  for (let group = groupAt(log, { segment, offset }, read); group !== null; ) {
+  for (let group = groupAt(log, { segment, offset }, read); group !== null;) {
     yield group;
     group = groupAt(log, { segment, offset: group.end }, read);
   }

@@ -128,7 +128,7 @@ export interface ChildSummary extends Partial<OrderedSummary> {
 
 /** Yields each distinct child of a branch with the index of its first cell. */
 export function* childrenOf(cells: readonly Node[], depth: number): Generator<readonly [number, Node]> {
-  for (let cell = 0; cell < cells.length; ) {
+  for (let cell = 0; cell < cells.length;) {
     const node = present(cells[cell], "every cell of a branch must hold a node");
     yield [cell, node];
     cell += spanOf(depth, node.depth);

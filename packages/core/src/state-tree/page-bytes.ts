@@ -108,7 +108,7 @@ export function divide(
   if (2 * length > WORKSPACE.length) return divideLarge(page, second);
   WORKSPACE.set(page);
   const ends: [number, number] = [FIRST, length + FIRST];
-  for (let at = FIRST; at < length; ) {
+  for (let at = FIRST; at < length;) {
     const end = endOf(page, at);
     const half = second(keyAt(page, at)) ? 1 : 0;
     WORKSPACE.copyWithin(ends[half], at, end);
@@ -164,7 +164,7 @@ export function* entriesOf(page: Uint8Array): Generator<Entry> {
 export function checkPage(page: Uint8Array): void {
   if (page[0] !== Leaf.TreePage) throw new DecodeError("no page of a state's tree");
   let last = 0;
-  for (let at = FIRST; at < page.length; ) {
+  for (let at = FIRST; at < page.length;) {
     const fits = at + HEAD_BYTES <= page.length && endOf(page, at) <= page.length;
     if (!fits) throw new DecodeError("a page that ends within an entry");
     if (last > 0 && compareEntries(page, at, page, last) <= 0) throw new DecodeError("keys out of order");

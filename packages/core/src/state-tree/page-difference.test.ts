@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { changed as changedPage, EMPTY_PAGE, findEntry, withEntry } from "./page-bytes.ts";
 import { differenceOf, withDifference } from "./page-difference.ts";
@@ -21,8 +21,8 @@ const change = fc.record({
 });
 const changes = fc.array(change, { maxLength: 20 });
 
-test("a page comes back from any other one and the difference to it", () => {
-  fc.assert(
+test("a page comes back from any other one and the difference to it", async () => {
+  await fc.assert(
     fc.property(changes, changes, (first, then) => {
       const base = first.reduce(changed, EMPTY_PAGE);
       const page = then.reduce(changed, base);

@@ -58,7 +58,7 @@ function partsOf(base: Uint8Array, page: Uint8Array): readonly Part[] {
   const baseWords = wordsOf(base);
   const pageWords = wordsOf(page);
   let at = FIRST;
-  for (let next = FIRST; next < page.length; ) {
+  for (let next = FIRST; next < page.length;) {
     const end = endOfEntries(page, next, next + equalBytes(baseWords, at, pageWords, next));
     if (end > next) {
       const isJoined: boolean = part.start === part.end && part.to === at;

@@ -1,6 +1,6 @@
 import { hash as hashOf } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DecodeError } from "../wire/reader.ts";
 import { HotNodes } from "./hot-nodes.ts";
@@ -21,8 +21,8 @@ const sealing = new Sealing(branch, nodes);
 sealing.advance(Number.POSITIVE_INFINITY);
 const root = sealing.digest;
 
-test("a proof shows the value of a key, or that there is none", () => {
-  fc.assert(
+test("a proof shows the value of a key, or that there is none", async () => {
+  await fc.assert(
     fc.property(fc.nat(6_000), (i) => {
       const value = verifyProof(proofOf(nodes, branch, keyOf(i)), keyOf(i), { root, hash });
       expect(value?.[0]).toBe(i < 3_000 ? i % 256 : undefined);
@@ -30,7 +30,7 @@ test("a proof shows the value of a key, or that there is none", () => {
   );
 });
 
-test("a proof of another key, of another tree, or with a changed byte shows nothing", () => {
+test("a proof of another key, of another tree, or with a changed byte shows nothing", async () => {
   const proof = proofOf(nodes, branch, keyOf(5));
   const verify = (given: EntryProof, key = keyOf(5), digest = root): unknown =>
     verifyProof(given, key, { root: digest, hash });
@@ -38,7 +38,7 @@ test("a proof of another key, of another tree, or with a changed byte shows noth
   expect(() => verify(proof, keyOf(6))).toThrow(DecodeError);
   expect(() => verify({ ...proof, branches: proof.branches.slice(0, -1) })).toThrow(DecodeError);
   expect(() => verify({ ...proof, branches: [] })).toThrow(DecodeError);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.nat(),
       fc.integer({ min: 1, max: 255 }),

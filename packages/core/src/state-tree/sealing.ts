@@ -58,7 +58,7 @@ export class Sealing {
   advance(bytes: number): boolean {
     const mayWait = bytes < Number.POSITIVE_INFINITY;
     this.#saveGroups(mayWait);
-    for (let left = bytes; left > 0 && this.#visits.length > 0 && this.#groups.length < GROUPS_MAX; ) {
+    for (let left = bytes; left > 0 && this.#visits.length > 0 && this.#groups.length < GROUPS_MAX;) {
       const group: Group = { nodes: [], digests: null };
       left -= this.#fill(group, Math.min(left, GROUP_BYTES));
       this.#groups.push(group);

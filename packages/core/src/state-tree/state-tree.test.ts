@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
 import { DecodeError } from "../wire/reader.ts";
 import { DamagedStateError, HotNodes } from "./hot-nodes.ts";
@@ -65,8 +65,8 @@ const listOf = (entries: Iterable<readonly [string, Uint8Array]>): string[] =>
 const contentOf = (tree: StateTree): string[] =>
   listOf([...tree.entries()].map((entry) => [name(entry.key), entry.value] as const));
 
-test("is a map", () => {
-  fc.assert(
+test("is a map", async () => {
+  await fc.assert(
     fc.property(history, history, fc.constantFrom(digestOf, crowded), (first, more, hashing) => {
       const nodes = cold(hashing);
       const tree = new StateTree(nodes);
@@ -85,8 +85,8 @@ test("is a map", () => {
   );
 });
 
-test("the tree's shape depends on its entries, and not on the order of changes", () => {
-  fc.assert(
+test("the tree's shape depends on its entries, and not on the order of changes", async () => {
+  await fc.assert(
     fc.property(history, fc.constantFrom(digestOf, crowded), (steps, hashing) => {
       const nodes = cold(hashing);
       const others = cold(hashing);
@@ -102,8 +102,8 @@ test("the tree's shape depends on its entries, and not on the order of changes",
   );
 });
 
-test("pages hold what fits, and two neighbours never what would fit into one", () => {
-  fc.assert(
+test("pages hold what fits, and two neighbours never what would fit into one", async () => {
+  await fc.assert(
     fc.property(history, (steps) => {
       const nodes = cold(crowded);
       const tree = new StateTree(nodes);
@@ -116,8 +116,8 @@ test("pages hold what fits, and two neighbours never what would fit into one", (
   );
 });
 
-test("an old root stays what it was", () => {
-  fc.assert(
+test("an old root stays what it was", async () => {
+  await fc.assert(
     fc.property(history, history, (steps, more) => {
       const nodes = cold();
       const tree = new StateTree(nodes);
@@ -133,8 +133,8 @@ test("an old root stays what it was", () => {
   );
 });
 
-test("the entries whose keys begin with a byte are found without the others", () => {
-  fc.assert(
+test("the entries whose keys begin with a byte are found without the others", async () => {
+  await fc.assert(
     fc.property(history, (steps) => {
       const tree = new StateTree(cold());
       const twin = new Map<string, Uint8Array>();
@@ -247,8 +247,8 @@ test.each<[string, (tree: StateTree) => Uint8Array | undefined, boolean]>([
   }
 });
 
-test("a checkpoint stays readable while later pages take the buffers of its pages", () => {
-  fc.assert(
+test("a checkpoint stays readable while later pages take the buffers of its pages", async () => {
+  await fc.assert(
     fc.property(history, history, fc.constantFrom(1, 20_000, 1e6), (first, more, bytesMax) => {
       const nodes = new HotNodes(digestOf, new MemoryNodes(), bytesMax);
       const tree = new StateTree(nodes);

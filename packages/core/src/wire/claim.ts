@@ -27,22 +27,11 @@ export type Claim = TrustedClaim | HostClaim;
 
 /** The claims that a replica's trusted subsystem signs. */
 export type TrustedClaim =
-  | SlotClaim
-  | UniqueClaim
-  | SuccessionClaim
-  | OpeningClaim
-  | StatementClaim
-  | VoteClaim;
+  SlotClaim | UniqueClaim | SuccessionClaim | OpeningClaim | StatementClaim | VoteClaim;
 
 /** The claims that a replica signs with its own keys, outside the trusted subsystem. */
 export type HostClaim =
-  | FastClaim
-  | ExecutionClaim
-  | CheckpointClaim
-  | ReadClaim
-  | RequestClaim
-  | VouchClaim
-  | HandoverClaim;
+  FastClaim | ExecutionClaim | CheckpointClaim | ReadClaim | RequestClaim | VouchClaim | HandoverClaim;
 
 /** A message bound to one value of the instance's ordering counter: `T` of linear-hybster.md 1. */
 export interface SlotClaim {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { decodeFrame, encodeFrame, type Frame } from "../frames.ts";
 import { COUNTER_MAX, REPLICAS_MAX } from "../kernel/ids.ts";
@@ -144,8 +144,8 @@ function promises<T>(
     expect(Buffer.compare(encode(item), input)).toBe(0);
   };
 
-  test("an encoded message decodes to the same message", () => {
-    fc.assert(
+  test("an encoded message decodes to the same message", async () => {
+    await fc.assert(
       fc.property(made, (item) => {
         expect(decode(encode(item))).toStrictEqual(item);
       }),
@@ -153,26 +153,26 @@ function promises<T>(
     );
   });
 
-  test("a truncated message, or one with an extra byte, is refused", () => {
+  test("a truncated message, or one with an extra byte, is refused", async () => {
     const property = fc.property(made, u8, (item, more) => {
       const whole = encode(item);
       for (let length = 0; length < whole.length; length += 1) refuses(whole.subarray(0, length));
       refuses(Uint8Array.of(...whole, more));
     });
-    fc.assert(property, { numRuns: 30 });
+    await fc.assert(property, { numRuns: 30 });
   });
 
-  test("changed bytes are refused, or are the canonical encoding of another message", () => {
+  test("changed bytes are refused, or are the canonical encoding of another message", async () => {
     const change = record({ at: fc.nat(1_000_000), to: fc.oneof(fc.nat(3), u8), remove: fc.nat(2) });
     const property = fc.property(made, fc.array(change, { minLength: 1, maxLength: 3 }), (item, changes) => {
       const changed = [...encode(item)];
       for (const { at, to, remove } of changes) changed.splice(at % (changed.length + 1), remove, to);
       acceptsOneSpelling(Uint8Array.from(changed));
     });
-    fc.assert(property, { numRuns: 2000 });
+    await fc.assert(property, { numRuns: 2000 });
   });
 
-  test("arbitrary bytes are refused or one spelling, and throw nothing else", () => {
+  test("arbitrary bytes are refused or one spelling, and throw nothing else", async () => {
     const begun = fc
       .tuple(fc.constantFrom(PROTOCOL_VERSION, 0, 255), bytes(200))
       .map(([version, rest]) => Uint8Array.of(version, ...rest));
@@ -184,16 +184,16 @@ function promises<T>(
           ? Uint8Array.of(PROTOCOL_VERSION, kind, ...rest)
           : Uint8Array.of(PROTOCOL_VERSION, 0, 0, kind, ...rest),
       );
-    fc.assert(fc.property(fc.oneof(bytes(10), begun, kinds), acceptsOneSpelling), { numRuns: 1000 });
+    await fc.assert(fc.property(fc.oneof(bytes(10), begun, kinds), acceptsOneSpelling), { numRuns: 1000 });
   });
 
-  test("a view into something larger reads the same, a Buffer too", () => {
+  test("a view into something larger reads the same, a Buffer too", async () => {
     const property = fc.property(made, (item) => {
       const whole = encode(item);
       const padded = Buffer.concat([Buffer.alloc(3, 0xee), whole, Buffer.alloc(3, 0xee)]);
       expect(decode(padded.subarray(3, 3 + whole.length))).toStrictEqual(item);
     });
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
   });
 }
 
@@ -247,19 +247,19 @@ describe("requests", () => {
     },
   );
 
-  test("the digest covers everything before the signature", () => {
+  test("the digest covers everything before the signature", async () => {
     const property = fc.property(request, ({ bytes: signed, digest: covered, signature: made }) => {
       expect(hash(signed.subarray(0, -64))).toBe(covered);
       expect(signed.subarray(-64)).toEqual(made);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });
 
 describe("batches", () => {
   const requests = fc.array(request, { maxLength: 4 });
 
-  test("hold the requests that were put in", () => {
+  test("hold the requests that were put in", async () => {
     const property = fc.property(requests, (list) => {
       const batch = encodeBatch(list, hash);
       const received = Value.of(batch.bytes.slice(), hash);
@@ -267,10 +267,10 @@ describe("batches", () => {
       expect(requestsOf(received, hash)).toStrictEqual(list);
       expect(isWellFormedBatch(received, hash)).toBe(true);
     });
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
   });
 
-  test("that do not parse hold nothing, and never throw", () => {
+  test("that do not parse hold nothing, and never throw", async () => {
     const property = fc.property(fc.array(request, { minLength: 1, maxLength: 3 }), fc.nat(), (list, cut) => {
       const whole = encodeBatch(list, hash).bytes;
       for (const bad of [whole.subarray(0, 1 + (cut % (whole.length - 1))), Uint8Array.of(...whole, 0)]) {
@@ -279,7 +279,7 @@ describe("batches", () => {
         expect(requestsOf(received, hash)).toEqual([]);
       }
     });
-    fc.assert(property, { numRuns: 50 });
+    await fc.assert(property, { numRuns: 50 });
     expect(requestsOf(noop(hash), hash)).toEqual([]);
     expect(isWellFormedBatch(noop(hash), hash)).toBe(true);
   });

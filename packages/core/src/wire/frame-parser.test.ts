@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { encodeFrame, FrameParser } from "./frame-parser.ts";
 
@@ -48,9 +48,9 @@ test("cut in two at every byte, and truncated at every byte", () => {
   }
 });
 
-test("any frames in any chunks", () => {
+test("any frames in any chunks", async () => {
   const bodies = fc.array(fc.uint8Array({ minLength: 1, maxLength: 40 }), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, fc.array(fc.integer({ min: 1, max: 60 }), { minLength: 1 }), (sent, sizes) => {
       const stream = Buffer.concat(sent.map(encodeFrame));
       const frames: number[][] = [];

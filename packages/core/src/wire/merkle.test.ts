@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { requestLeaf, resultLeaf, rootOfReply } from "./clients/reply.ts";
 import { MerkleTree, merkleRoot, PATH_MAX, rootFromPath } from "./merkle.ts";
@@ -60,8 +60,8 @@ test("roots and paths are those of the obvious tree", () => {
   expect(() => new MerkleTree(leavesOf(3), hash).path(-1)).toThrow("starts at a node");
 });
 
-test("a path proves its own leaf at its own place only", () => {
-  fc.assert(
+test("a path proves its own leaf at its own place only", async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 33 }), fc.nat(), fc.nat(), fc.nat(), (count, a, b, c) => {
       const leaves = leavesOf(count);
       const tree = new MerkleTree(leaves, hash);

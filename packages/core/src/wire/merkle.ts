@@ -38,7 +38,7 @@ export class MerkleTree {
   constructor(leaves: readonly Digest[], hash: Hash) {
     invariant(leaves.length > 0, "a Merkle tree must have at least one leaf");
     this.#levels = [leaves];
-    for (let level = leaves; level.length > 1; ) {
+    for (let level = leaves; level.length > 1;) {
       level = parents(level, hash);
       this.#levels.push(level);
     }

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { InvariantViolation } from "../kernel/invariant.ts";
 import { DecodeError, fromDigest, Reader, toDigest } from "./reader.ts";
@@ -33,8 +33,8 @@ const field = fc.oneof(
     .map((x) => ({ write: (out: Writer) => out.raw(x), read: (input: Reader) => input.raw(x.length), x })),
 );
 
-test("fields in any order, from any capacity, come back as they were", () => {
-  fc.assert(
+test("fields in any order, from any capacity, come back as they were", async () => {
+  await fc.assert(
     fc.property(fc.array(field), fc.nat(40), (fields, capacity) => {
       const out = new Writer(capacity);
       for (const { write } of fields) write(out);
@@ -48,8 +48,8 @@ test("fields in any order, from any capacity, come back as they were", () => {
   );
 });
 
-test("the last field cut anywhere ends too early", () => {
-  fc.assert(
+test("the last field cut anywhere ends too early", async () => {
+  await fc.assert(
     fc.property(field, fc.nat(), ({ write, read }, cut) => {
       const bytes = write(new Writer()).finish();
       if (bytes.length === 0) return;
@@ -90,8 +90,8 @@ test("second spellings and fields above their limits are refused", () => {
   expect(() => new Reader(three).count(3, 3)).toThrow("more items");
 });
 
-test("a digest is its bytes, and nothing of another length", () => {
-  fc.assert(
+test("a digest is its bytes, and nothing of another length", async () => {
+  await fc.assert(
     fc.property(digest, (each) => {
       expect(toDigest(fromDigest(each))).toBe(each);
     }),

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DecodeError } from "./reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "./utf8.ts";
@@ -7,9 +7,9 @@ fc.configureGlobal({ seed: 1 });
 
 const text = fc.oneof(fc.string(), fc.string({ unit: "binary", maxLength: 200 }));
 
-test("agrees with the platform's codec on every well-formed text", () => {
+test("agrees with the platform's codec on every well-formed text", async () => {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
-  fc.assert(
+  await fc.assert(
     fc.property(text, fc.nat(100), (part, repeat) => {
       const whole = part.repeat(repeat);
       const bytes = encodeUtf8(whole);
@@ -20,7 +20,7 @@ test("agrees with the platform's codec on every well-formed text", () => {
   );
 });
 
-test("refuses exactly the bytes that the platform's strict decoder refuses", () => {
+test("refuses exactly the bytes that the platform's strict decoder refuses", async () => {
   const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   const lead = fc.constantFrom(
     0x41,
@@ -41,7 +41,7 @@ test("refuses exactly the bytes that the platform's strict decoder refuses", () 
   const bytes = fc.array(fc.oneof(lead, fc.constantFrom(0x80, 0x8f, 0x90, 0x9f, 0xa0, 0xbf), fc.nat(255)), {
     maxLength: 8,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (list) => {
       const input = Uint8Array.from(list);
       let expected: string | null = null;

@@ -104,7 +104,7 @@ export function isUtf8(bytes: Uint8Array): boolean {
 
 /** Why the bytes are not UTF-8; null if they are. The platform's messages differ between its versions. */
 function flawOf(bytes: Uint8Array): string | null {
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const first = bytes[at] as number;
     const length = first < 0x80 ? 1 : lengthOf(first);
     const point = length > 1 ? readCodePoint(bytes, at, length) : first;

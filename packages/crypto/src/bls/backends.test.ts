@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, describe, expect, test } from "vitest";
 import { type BlsBackend, type Check, CheckKind, Domain } from "./backend.ts";
 import { openInline, openJavaScript } from "./javascript.ts";
@@ -64,7 +64,7 @@ test.skipIf(absent !== undefined)(
     const whole = js.signSync(fromScalar(5n), Domain.Threshold, statement);
     const signers = fc.uniqueArray(fc.nat({ max: 39 }), { minLength: 4, maxLength: 40 });
     await fc.assert(
-      fc.asyncProperty(signers, async (chosen) => {
+      fc.property(signers, async (chosen) => {
         const shares = chosen.map((i) =>
           js.signSync(all[i] ?? new Uint8Array(0), Domain.Threshold, statement),
         );
@@ -176,7 +176,7 @@ describe.each(both)("%s", (_, backend) => {
       maxLength: 9,
     });
     await fc.assert(
-      fc.asyncProperty(shape, async (items) => {
+      fc.property(shape, async (items) => {
         const checks = items.map(({ byOther, lie }, i) => {
           const signed = backend.signSync(
             byOther ? other : secret,

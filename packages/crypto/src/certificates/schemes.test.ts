@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { type BlsBackend, Domain } from "../bls/backend.ts";
 import { CheckQueue } from "../bls/check-queue.ts";
@@ -127,7 +127,7 @@ describe.each(cases)("$kind, $name", ({ backend, kind }) => {
       count: fc.integer({ min: 1, max: 3 }),
     });
     await fc.assert(
-      fc.asyncProperty(lies, async ({ of, count }) => {
+      fc.property(lies, async ({ of, count }) => {
         const infinity = new Uint8Array(SHARE_BYTES);
         infinity[0] = 0x40;
         const bad = { lie: share(0, text("lie")).share, short: new Uint8Array(7), infinity }[of] ?? infinity;

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { fromDigest } from "@destiny/core/wire/reader";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { digestOf, sha256 } from "./sha256.ts";
 
@@ -23,9 +23,9 @@ test("every length around a block and around the joining limit", () => {
   }
 });
 
-test("a digest of parts is the digest of their concatenation, below and above the joining limit", () => {
+test("a digest of parts is the digest of their concatenation, below and above the joining limit", async () => {
   const parts = fc.array(fc.uint8Array({ maxLength: 2000 }), { maxLength: 6 });
-  fc.assert(
+  await fc.assert(
     fc.property(parts, (list) => {
       const expected = createHash("sha256").update(Buffer.concat(list)).digest("binary");
       expect(digestOf(...list)).toBe(expected);

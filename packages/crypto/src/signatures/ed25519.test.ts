@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { ed25519 as noble } from "@noble/curves/ed25519.js";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import { isSoundPoint, openEd25519 } from "./ed25519.ts";
 import { withPreparedKeys } from "./prepared-keys.ts";
@@ -81,14 +81,14 @@ describe.each(libraries)("%s", (_, primitives) => {
     }
   });
 
-  test("good signatures pass, any change does not", () => {
+  test("good signatures pass, any change does not", async () => {
     expect(verify({})).toBe(true);
     const change = fc.record({
       field: fc.constantFrom("publicKey", "message", "signature"),
       bit: fc.nat({ max: 7 }),
       at: fc.nat(),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(change, ({ field, bit, at }) => {
         const bytes = Uint8Array.from({ publicKey: key.publicKey, message, signature }[field] ?? []);
         bytes[at % bytes.length] = (bytes[at % bytes.length] ?? 0) ^ (1 << bit);

@@ -3,12 +3,7 @@ import type { ExpectedLabel, SealedReader } from "@destiny/core/service/values/d
 
 /** What `upload` takes. Text is stored as UTF-8. A `File` is a `Blob`. */
 export type UploadSource =
-  | string
-  | Uint8Array
-  | ArrayBuffer
-  | Blob
-  | ReadableStream<Uint8Array>
-  | AsyncIterable<Uint8Array>;
+  string | Uint8Array | ArrayBuffer | Blob | ReadableStream<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** Of an upload or a download. */
 export interface TransferOptions {

@@ -7,6 +7,7 @@ import { withVersion } from "@destiny/core/service/interface/version-tag";
 import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { scope, type } from "arktype";
+import { type as type2 } from "arktype-2";
 import * as v from "valibot";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
@@ -66,6 +67,7 @@ const SHAPES: readonly Shape[] = [
   ["a list of Zod", z.object({ lots: z.array(Lot).optional() }), ...LOTS],
   ["a list of Valibot", v.object({ lots: v.optional(v.array(VLot)) }), ...LOTS],
   ["a list of ArkType", type({ "lots?": ArkLot.array() }), ...LOTS],
+  ["a list of ArkType 2", type2({ "lots?": type2({ "price?": Price }).array() }), ...LOTS],
   ["a record", z.record(z.string(), Lot), [{ a: { price } }], [TEXT, { price: 900 }, { a: { price: 900 } }]],
   ["a record of Valibot", v.record(v.string(), v.nullable(Price)), [{ a: null }], [900, { a: 900 }]],
   ["a record of ArkType", type({ "[string]": ArkLot }), [{ a: {} }], [900, { price: 900 }]],

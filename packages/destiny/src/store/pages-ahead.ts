@@ -66,7 +66,7 @@ export class PagesAhead<V> {
   /** Ends early when a list covers fewer than two pages, and so saves no round trip. */
   async *#keys(start: string | undefined): AsyncGenerator<string> {
     const limit = STORE_LIMITS.rangeKeysMax;
-    for (let after = start; after !== undefined && 2 * this.#sectionKeys <= limit; ) {
+    for (let after = start; after !== undefined && 2 * this.#sectionKeys <= limit;) {
       const { entries, next } = await this.#read({ ...this.#options, after, limit, keysOnly: true });
       for (const { key } of entries) yield key;
       after = next;

@@ -19,7 +19,7 @@ export async function untilIndexed<T>(
   options: CallOptions,
 ): Promise<T> {
   const deadline = options.timeoutMillis === undefined ? null : performance.now() + options.timeoutMillis;
-  for (let each = options; ; ) {
+  for (let each = options; ;) {
     try {
       return await attempt(each);
     } catch (error) {

@@ -125,7 +125,7 @@ export class Contenders {
       lease,
       withPrevious: false,
     } as const;
-    for (let operand = 0; ; ) {
+    for (let operand = 0; ;) {
       const compare = [{ keys, target: "modRevision", operator: "=", operand }] as const;
       const failure = [listingOf(keys, value !== undefined)];
       const request = { type: "transaction", compare, success: [put], failure } as const;

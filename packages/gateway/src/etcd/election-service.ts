@@ -73,7 +73,7 @@ export class ElectionService {
    */
   async *observe({ name }: LeaderRequest, call: Call): AsyncGenerator<object> {
     const contenders = new Contenders(this.#settings, name, call);
-    for (let sent = ""; ; ) {
+    for (let sent = ""; ;) {
       const { revision, kv } = await contenders.first();
       const version = `${kv?.modRevision} ${kv?.key.join()}`;
       if (kv !== undefined && version !== sent) yield { header: this.#settings.store.header(revision), kv };

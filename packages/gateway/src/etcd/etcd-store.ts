@@ -120,7 +120,7 @@ export class EtcdStore {
     const ready = this.#context.learning?.();
     if (ready !== undefined) await ready;
     const body = this.#encode(request);
-    for (let isQuery = isEtcdQuery(request), end = deadline; ; ) {
+    for (let isQuery = isEtcdQuery(request), end = deadline; ;) {
       const millis = Math.floor(end - this.timing.runningMillis());
       if (millis <= 0) throw etcdError("timed out");
       const result = this.#resultOf(

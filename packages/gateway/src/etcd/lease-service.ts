@@ -100,7 +100,7 @@ export class LeaseService {
 
   async #pagedLeases(call: Call): Promise<object> {
     const leases: object[] = [];
-    for (let from = 0; ; ) {
+    for (let from = 0; ;) {
       const { revision, answer } = await this.#store.ask({ type: "leasePage", from }, "leasePage");
       for (const id of answer.leases) leases.push({ id: leaseFieldOf(id) });
       if (answer.next === 0) return { header: this.#store.header(revision), leases };
@@ -112,7 +112,7 @@ export class LeaseService {
   async #keysOf(id: Int64, call: Call): Promise<Uint8Array[]> {
     const keys: Uint8Array[] = [];
     const lease = leaseIdOf(id);
-    for (let from = NO_BYTES; ; ) {
+    for (let from = NO_BYTES; ;) {
       const page: LeaseKeys = (await this.#store.ask({ type: "leaseKeys", lease, from }, "leaseKeys")).answer;
       keys.push(...page.keys);
       if (page.next === null) return keys;

@@ -107,7 +107,7 @@ export class RangePages {
 
   /** Holds no page while it waits for the next, because many calls may wait. */
   async #read(whole: EtcdRange | null, visitor: Visitor): Promise<void> {
-    for (let rest = whole; rest !== null; ) rest = await this.#advance(rest, visitor);
+    for (let rest = whole; rest !== null;) rest = await this.#advance(rest, visitor);
   }
 
   /** Visits one page, and returns the rest of the range. */

@@ -2,7 +2,7 @@ import { createServer, type IncomingMessage, type RequestListener, type Server }
 import { HttpError } from "./http-error.ts";
 import { HEADER_ADVICE, HEADER_BYTES_MAX } from "./refuse-connection.ts";
 import { isDownload } from "./target.ts";
-import { GatewayRequest } from "./web-socket.ts";
+import { asksForWebSocket } from "./web-socket.ts";
 
 const HEADERS_TIMEOUT_MILLIS = 10_000;
 /**
@@ -23,7 +23,8 @@ export function createHttpServer(
   maxHeaderSize: number = HEADER_BYTES_MAX,
 ): Server {
   const options = {
-    IncomingMessage: GatewayRequest as typeof IncomingMessage,
+    // Other offers, such as that of HTTP/2, are ignored, and their requests answered.
+    shouldUpgradeCallback: asksForWebSocket,
     maxHeaderSize,
     headersTimeout: Math.min(HEADERS_TIMEOUT_MILLIS, requestTimeoutMillis),
     requestTimeout: requestTimeoutMillis,

@@ -26,7 +26,7 @@ test.each(["http", "https"])(
     onTestFinished(() => void vi.useRealTimers());
     destroyWhenStalled(response, 1_000);
     for (let step = 0; step < 3; step += 1) {
-      for (let bytes = 0; bytes < STEP_BYTES; ) bytes += (await parts.next()).value.length;
+      for (let bytes = 0; bytes < STEP_BYTES;) bytes += (await parts.next()).value.length;
       vi.advanceTimersByTime(400);
       expect(response.destroyed).toBe(false);
     }

@@ -1,29 +1,13 @@
-import { IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { RELAY_SOCKET } from "@destiny/core/wire/clients/relayed";
 import type { WebSocket, WebSocketServer } from "ws";
 
-/**
- * A request that Node hands to the listener for upgrades only if it asks for a relay's WebSocket. Other offers,
- * such as that of HTTP/2, are ignored, and their requests answered. Node 20 has no `shouldUpgradeCallback`.
- */
-export class GatewayRequest extends IncomingMessage {
-  /** Declared only, because the constructor of the base class assigns `upgrade`. */
-  declare offersUpgrade: boolean | null;
-
-  get upgrade(): boolean {
-    return this.offersUpgrade === true && (this.method === "CONNECT" || asksForWebSocket(this));
-  }
-
-  set upgrade(isOffered: boolean | null) {
-    this.offersUpgrade = isOffered;
-  }
-}
-
 /** Whether the request is the handshake of a relay's WebSocket. */
 export function asksForWebSocket(request: IncomingMessage): boolean {
-  const { offersUpgrade, method, url } = request as GatewayRequest;
-  if (offersUpgrade !== true || method !== "GET" || url !== "/relay") return false;
+  // Node sets this member if the headers offer an upgrade, and resets it if the server declines.
+  const { upgrade, method, url } = request as IncomingMessage & { upgrade?: boolean };
+  if (upgrade !== true || method !== "GET" || url !== "/relay") return false;
   return request.headers.upgrade?.toLowerCase() === "websocket";
 }
 

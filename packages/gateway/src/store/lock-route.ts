@@ -89,7 +89,7 @@ async function readLockQueue(
   let revision = 0;
   let headers: Answer["headers"] = {};
   let step = rangeOf(lockRangeOf(name));
-  for (let more = true; more; ) {
+  for (let more = true; more;) {
     const page = await runStep(step, remaining());
     revision ||= page.revision;
     headers = page.headers;

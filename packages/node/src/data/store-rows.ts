@@ -61,7 +61,7 @@ export function valueInStore(entries: Entries, key: Uint8Array): Json | undefine
 }
 
 function* indexedKeys(entries: Entries): Generator<Uint8Array> {
-  for (let rest = intervalOfPrefix(new Uint8Array(0)); ; ) {
+  for (let rest = intervalOfPrefix(new Uint8Array(0)); ;) {
     const keys = new StoreDraft(entries, 0, {}).list(rest, DATA_LIMITS.rowsMax, false).map(({ key }) => key);
     const last = keys.at(-1);
     if (last === undefined) return;
@@ -71,7 +71,7 @@ function* indexedKeys(entries: Entries): Generator<Uint8Array> {
 }
 
 function* scannedKeys(tree: TreeView): Generator<Uint8Array> {
-  for (let from: string | null = ""; from !== null; ) {
+  for (let from: string | null = ""; from !== null;) {
     const { pages, next } = scan(tree, from);
     for (const key of pages.flatMap(([, keys]) => keys).sort()) yield fromHex(key);
     from = next;

@@ -4,37 +4,21 @@ import { tmpdir } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { measureFileSystem, warnOfRemoteFileSystem } from "./file-system.ts";
 
-test.runIf(process.platform === "linux").each([
-  ["Node", { frsize: 512 }],
-  ["stat", {}],
-])(
-  "blocks count in the frsize that %s gives, whatever the preferred size of a transfer",
-  async (_, given: { frsize?: number }) => {
-    const real = statfsSync(tmpdir());
-    const found = {
-      type: 0,
-      bsize: 1_048_576,
-      blocks: 100,
-      bfree: 20,
-      bavail: 10,
-      files: 700,
-      ffree: 7,
-      ...given,
-    };
-    const statfs = vi.spyOn(promises, "statfs").mockResolvedValue(found);
+test("blocks count in units of frsize, whatever the preferred size of a transfer", async () => {
+  const sizes = { bsize: 1_048_576, frsize: 512 };
+  const found = { type: 0, ...sizes, blocks: 100, bfree: 20, bavail: 10, files: 700, ffree: 7 };
+  const statfs = vi.spyOn(promises, "statfs").mockResolvedValue(found);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    statfs.mockRestore();
     syncBuiltinESMExports();
-    onTestFinished(() => {
-      statfs.mockRestore();
-      syncBuiltinESMExports();
-    });
-    const unit = given.frsize ?? real.bsize;
-    expect(await measureFileSystem(tmpdir())).toEqual({
-      totalBytes: 100 * unit,
-      freeBytes: 10 * unit,
-      inodes: { total: 700, free: 7 },
-    });
-  },
-);
+  });
+  expect(await measureFileSystem(tmpdir())).toEqual({
+    totalBytes: 51_200,
+    freeBytes: 5_120,
+    inodes: { total: 700, free: 7 },
+  });
+});
 
 test.each([
   [0x6969, ["NFS"]],

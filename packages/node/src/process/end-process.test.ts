@@ -12,9 +12,9 @@ const pipe = join(folder, "pipe");
 
 /** A process that ends with a status, and that may have a thread in a system call that never returns. */
 async function end(status: number, hanging: boolean): Promise<readonly unknown[]> {
-  const program = `import { readFile } from "node:fs";
+  const program = `import { open } from "node:fs";
     import { endProcess } from ${JSON.stringify(BUILT)};
-    if (${hanging}) readFile(${JSON.stringify(pipe)}, () => undefined);
+    if (${hanging}) open(${JSON.stringify(pipe)}, () => undefined);
     process.on("SIGTERM", () => undefined);
     await endProcess(${status});`;
   return once(spawn(process.execPath, ["--input-type=module", "-e", program]), "exit");

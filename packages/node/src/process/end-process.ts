@@ -3,7 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DiskWait, diskWaits } from "@destiny/system/files/writing";
 import { STOP_SIGNALS } from "./stop-requests.ts";
 
-/** Requests that a thread of Node's pool works on, by their names in `process.getActiveResourcesInfo`. */
+/**
+ * Requests that a thread of Node's pool works on, by their names in `process.getActiveResourcesInfo`. That list lacks
+ * the functions that read or write a whole file by its path, so biome.json forbids them in a replica's packages.
+ */
 const POOL_REQUEST = /^(FSReq|GetAddrInfo|GetNameInfo)/;
 /** Maximum wait for pending thread-pool requests before the process is ended by a signal. */
 const POOL_WAIT_MILLIS = 1_000;

@@ -34,7 +34,6 @@ import {
   WITH_TRANSLATIONS,
 } from "./describe-flags.ts";
 import { endProcess } from "./end-process.ts";
-import { optimiseEarly } from "./launch.ts";
 import { tellParent } from "./parent-channel.ts";
 import { restartWith } from "./restart.ts";
 import {
@@ -161,7 +160,6 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
 function onReady(): void {
   saveTranslations();
   saveSummaries();
-  optimiseEarly();
   tellParent({ ready: true });
 }
 

@@ -1,4 +1,4 @@
-import { register } from "node:module";
+import { type ResolveHookSync, registerHooks } from "node:module";
 import { resolve } from "node:path";
 import { OWN_PROTOCOLS, type Protocol } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -10,6 +10,19 @@ import { importModule } from "@destiny/runtime/loading/load-service";
 import { blame, blaming, placeIn } from "./blame.ts";
 import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
 
+const LAB_MODULE_URL = new URL(
+  import.meta.url.endsWith(".ts") ? "../../../destiny/src/lab.ts" : "../../../destiny/dist/lab.js",
+  import.meta.url,
+).href;
+
+/**
+ * Resolves `destiny/lab` to the copy in the running program. A protocol's file therefore needs no
+ * `node_modules` beside it, and never gets the message classes of a second copy, which `instanceof` would not
+ * recognise.
+ */
+const resolveLab: ResolveHookSync = (specifier, context, nextResolve) =>
+  nextResolve(specifier === "destiny/lab" ? LAB_MODULE_URL : specifier, context);
+
 let hasHooks = false;
 
 /**
@@ -19,7 +32,7 @@ let hasHooks = false;
 export async function loadProtocol(path: string, composition?: Composition): Promise<Protocol> {
   const file = resolve(path);
   const files = protocolFilesOf(file);
-  if (!hasHooks) register("./lab-hooks.js", import.meta.url);
+  if (!hasHooks) registerHooks({ resolve: resolveLab });
   hasHooks = true;
   const describe = (error: unknown): string | undefined =>
     error instanceof Error && placeIn(files, error.stack ?? "") !== undefined

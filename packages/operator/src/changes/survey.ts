@@ -80,7 +80,7 @@ export async function surveyCluster(
   const chain = new VerifiedEpochs(genesis, known);
   let answers = first;
   let asked = known.epoch ?? 0;
-  for (let attempt = 1; ; ) {
+  for (let attempt = 1; ;) {
     await extendChain(chain, answers);
     await reachKnownEpoch(chain, known, { first, signal });
     const epochs = [...chain.all];

@@ -96,7 +96,7 @@ export async function writeFirstStore(
 }
 
 /** Copies a closed store that has no log, and marks the copy as the store of the replica in `identity`. */
-export async function copyStore(from: string, to: string, identity: opening.Identity): Promise<void> {
+async function copyStore(from: string, to: string, identity: opening.Identity): Promise<void> {
   opening.prepareDirectory(to);
   for (const pathIn of [nodesPath, dataPath]) {
     await copyFile(pathIn(from), pathIn(to), constants.COPYFILE_FICLONE);

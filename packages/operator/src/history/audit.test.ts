@@ -114,7 +114,7 @@ beforeAll(async () => {
     openReplyShares(loadReplicaConfiguration(each), backend),
   );
   const writer = await PageWriter.open(original, async () => true, FILE_BYTES);
-  for (let question = source.resolve(encodeRequest(START)); question !== null; ) {
+  for (let question = source.resolve(encodeRequest(START)); question !== null;) {
     const answer = source.answer(question) as Uint8Array;
     const claim = {
       type: "read",

@@ -89,7 +89,7 @@ export class PageFetcher {
   async page(from: Position, signal: AbortSignal): Promise<Page> {
     this.#requestedSlot = from.slot;
     try {
-      for (let rounds = 0; rounds < REFUSAL_ROUNDS; ) {
+      for (let rounds = 0; rounds < REFUSAL_ROUNDS;) {
         this.#noteEpoch();
         const page = await this.#fetchUnlessAllRefuse(from, signal);
         if (page !== null) return page;

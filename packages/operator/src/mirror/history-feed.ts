@@ -118,7 +118,7 @@ export class HistoryFeed {
   async *slotsAfter(slot: SequenceNumber): AsyncGenerator<Slots, never> {
     const { signal } = this.#options;
     let parts: Uint8Array[] = [];
-    for (let from = { slot: slot + 1, offset: 0 }; ; ) {
+    for (let from = { slot: slot + 1, offset: 0 }; ;) {
       const { to, answer } = await this.#inTime((within) => this.#fetcher.page(from, within));
       const nextAt = performance.now() + (answer.length < PAGE_BYTES_MAX ? PAGE_PERIOD_MILLIS : 0);
       parts.push(answer);

@@ -17,11 +17,6 @@ const MISTAKES: readonly (readonly [RegExp, (first: string, second: string) => s
     /Unknown file extension "\.(?:[jt]sx|css)"/,
     () => "Node cannot load a page's files: move what both need into a .ts file",
   ],
-  [
-    /Unknown file extension "\.[cm]?ts"/,
-    () =>
-      "On this version of Node, only a TypeScript program can import TypeScript: rename the program's own file so that it ends in .ts",
-  ],
 ];
 
 /** An error's text, followed by any {@link importAdvice}. */

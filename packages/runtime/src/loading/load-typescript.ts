@@ -2,11 +2,6 @@ import { createRequire } from "node:module";
 import { registerQuietly } from "./register-hooks.ts";
 import { readWithoutTypes } from "./strip-types.ts";
 
-/** The part of `process.features` that Node 22.18 and later provide and the types of Node 20 lack. */
-interface Features {
-  readonly typescript?: false | "strip" | "transform";
-}
-
 /** The method with which Node's own loaders run a CommonJS module. */
 export interface CompilableModule {
   _compile(source: string, path: string): void;
@@ -18,11 +13,10 @@ let isRegistered = false;
  * From here on this process loads TypeScript in the same way on every version of Node: types are blanked out,
  * and syntax that is more than types (`enum`, `namespace`, parameter properties) is refused. Node's own
  * support is not used, because it refuses files under `node_modules`, and `import` in a folder with `"type":
- * "commonjs"`. A process that was started with `--experimental-transform-types` keeps Node's support.
+ * "commonjs"`.
  */
 export function loadTypeScript(): void {
-  const { typescript } = process.features as Features;
-  if (isRegistered || typescript === "transform") return;
+  if (isRegistered) return;
   isRegistered = true;
   registerQuietly(new URL("./typescript-hooks.js", import.meta.url));
   // The hooks apply to `import` only.

@@ -1,8 +1,8 @@
 import { type RegisterOptions, register } from "node:module";
 
 /**
- * `module.register`, without the warning of Node 26, on which a user cannot act. Node 20 lacks the successor
- * `registerHooks`, and a program's digest needs the same hooks on all versions.
+ * `module.register`, without its deprecation warning, on which a user cannot act. The successor `registerHooks`
+ * also applies to `require`, and stored digests of programs follow from hooks that apply only to `import`.
  */
 export function registerQuietly(hooks: URL, options?: RegisterOptions<unknown>): void {
   const before = Reflect.get(process, "noDeprecation");

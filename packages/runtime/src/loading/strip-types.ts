@@ -18,24 +18,20 @@ export function readWithoutTypes(path: string): string {
   return withoutTypes(readFileSync(path, "utf8"), path);
 }
 
-/**
- * As {@link readWithoutTypes}, for a text. With `--experimental-transform-types`, all of TypeScript is
- * translated.
- */
+/** As {@link readWithoutTypes}, for a text. */
 export function withoutTypes(source: string, path: string): string {
-  const mode = Reflect.get(process.features, "typescript") === "transform" ? "transform" : "strip-only";
-  if (CODE_CACHE === undefined) return compile(source, path, mode);
+  if (CODE_CACHE === undefined) return compile(source, path);
   const { version } = createRequire(import.meta.url)("@swc/wasm-typescript/package.json");
-  return CODE_CACHE.get([version, mode, extname(path), source].join(), () => compile(source, path, mode));
+  return CODE_CACHE.get([version, extname(path), source].join(), () => compile(source, path));
 }
 
-function compile(source: string, path: string, mode: "transform" | "strip-only"): string {
+function compile(source: string, path: string): string {
   // The compiler is large, and most threads never need it. After a start from program.cache, a command may be the first.
   const { transformSync }: typeof import("@swc/wasm-typescript") = inScope("replica", () =>
     createRequire(import.meta.url)("@swc/wasm-typescript"),
   );
   try {
-    return transformSync(source, { mode, filename: path }).code;
+    return transformSync(source, { mode: "strip-only", filename: path }).code;
   } catch (error) {
     if (error instanceof Error) throw error;
     const { message, startLine = 1 } = error as CompilerError;

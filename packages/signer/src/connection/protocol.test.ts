@@ -1,7 +1,7 @@
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
 import { Counter } from "@destiny/core/wire/statement";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CertifyOutcome, type CertifyRequest, MESSAGE_BYTES_MAX } from "../counters/request.ts";
 import { FRAME_BYTES_MAX, FrameCutter } from "./frames.ts";
@@ -60,7 +60,7 @@ test("every frame is read as it was written", () => {
   expect(decodeAttested(encodeAttested(attestation))).toEqual(attestation);
 });
 
-test("for any bytes, a decoder returns a value or throws DecodeError", () => {
+test("for any bytes, a decoder returns a value or throws DecodeError", async () => {
   const frames = [
     encodeHello({ description, hasServed: false }),
     encodeCertify(requests),
@@ -74,7 +74,7 @@ test("for any bytes, a decoder returns a value or throws DecodeError", () => {
       copy[at % copy.length] = byte;
       return copy;
     });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(damaged, fc.uint8Array({ maxLength: 200 })), (bytes) => {
       for (const decode of [
         decodeHello,

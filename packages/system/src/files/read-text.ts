@@ -70,7 +70,7 @@ function readUpTo(path: string, bytesMax: number): Uint8Array | null {
   try {
     const chunk = Buffer.alloc(CHUNK_BYTES);
     const parts: Uint8Array[] = [];
-    for (let total = 0; total <= bytesMax; ) {
+    for (let total = 0; total <= bytesMax;) {
       const length = readSync(file, chunk);
       if (length === 0) return Buffer.concat(parts);
       parts.push(Buffer.from(chunk.subarray(0, length)));

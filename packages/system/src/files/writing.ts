@@ -81,7 +81,7 @@ export async function writeZeroes(
   { start, end }: { readonly start: number; readonly end: number },
   isWanted: () => boolean = () => true,
 ): Promise<void> {
-  for (let at = start; at < end && isWanted(); ) {
+  for (let at = start; at < end && isWanted();) {
     const synced = Math.min(end, at + SYNC_BYTES);
     while (at < synced)
       at += (await writeTo(fd, ZEROES, 0, Math.min(FILL_BYTES, synced - at), at)).bytesWritten;

@@ -21,13 +21,12 @@ export interface JobRequest {
 
 /** A thread's answer to its oldest request. */
 export type JobAnswer =
-  | { readonly output: unknown }
-  | { readonly message: string; readonly code: string | undefined };
+  { readonly output: unknown } | { readonly message: string; readonly code: string | undefined };
 
 export interface JobThreadsOptions {
   /** The number of threads beside the caller's. */
   readonly count: number;
-  /** The compiled module that calls `serveJobs`. Node 20 cannot run TypeScript in threads. */
+  /** The compiled module that calls `serveJobs`. */
   readonly entry: URL;
   /** Called once, before any job is rejected for it, if a thread ends without `close`. */
   readonly failed?: (error: Error) => void;

@@ -35,11 +35,7 @@ interface Caller {
 }
 
 type Counted =
-  | "transactions"
-  | "etcd requests"
-  | "failed comparisons"
-  | "expired leases"
-  | "scheduled commands run";
+  "transactions" | "etcd requests" | "failed comparisons" | "expired leases" | "scheduled commands run";
 
 /**
  * The key-value service on one machine that never fails. The model shares the codecs of requests and results

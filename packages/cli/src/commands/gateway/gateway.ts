@@ -6,7 +6,7 @@ import type { HostPort } from "@destiny/node/genesis/genesis";
 import { openLog } from "@destiny/node/observability/logger";
 import type { KnownService } from "@destiny/node/process/facts/ask-facts";
 import { StandaloneGateway, type StandaloneOptions } from "@destiny/node/process/gateway/standalone-gateway";
-import { optimiseEarly, restartWithRuntimeOptions } from "@destiny/node/process/launch";
+import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import { newestOf } from "@destiny/runtime/program/program";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { isNetwork } from "@destiny/system/network/source";
@@ -154,7 +154,6 @@ async function gateway(options: GatewayOptions): Promise<void> {
     etcd: options.etcd,
     logger: log.logger,
   });
-  optimiseEarly();
   try {
     printLine(
       `the gateway listens on ${tls ? "https" : "http"}://${formatAddress({ ...options.listen, port: running.port })}`,

@@ -1,6 +1,6 @@
 import { FileKeyring } from "@destiny/node/configuration/file-keyring";
 import type { HostPort } from "@destiny/node/genesis/genesis";
-import { optimiseEarly, restartWithRuntimeOptions } from "@destiny/node/process/launch";
+import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import type { CodeChoice } from "@destiny/operator/history/audited-service";
 import { type MirrorOptions, mirrorCluster } from "@destiny/operator/mirror/mirror-cluster";
 import { mirrorExport } from "@destiny/operator/mirror/mirror-export";
@@ -83,7 +83,6 @@ export function mirrorCommand(): Command {
 async function mirror(file: string | undefined, flags: Flags): Promise<void> {
   // A mirror executes as much as a replica does.
   if (file === undefined && flags.once !== true) restartWithRuntimeOptions();
-  optimiseEarly();
   const target = targetOf(flags.to);
   const signal = interruption();
   const progress = new Progress();

@@ -42,7 +42,7 @@ export class ClusterNotes {
 
   /** Appends a note. Before that, `check` gets each note that others have appended meanwhile, and may throw. */
   async append(text: string, check: (other: string) => void): Promise<void> {
-    for (const day = today(); ; ) {
+    for (const day = today(); ;) {
       const at = this.#lengths.get(day) ?? 0;
       const found = await this.#ask(day, at, text);
       this.#lengths.set(day, at + 1);
@@ -53,7 +53,7 @@ export class ClusterNotes {
 
   async #ask(day: number, at: number, text = ""): Promise<string> {
     const { roles = [] } = this.#target.service.functions.find(({ name }) => name === this.#command) ?? {};
-    for (const since = Date.now(); ; ) {
+    for (const since = Date.now(); ;) {
       const outcome = await this.#target.note?.(`${day} ${at} ${this.#command}`, roles, text);
       if (outcome === undefined) return text;
       if (typeof outcome !== "string" && outcome.ok) return Buffer.from(outcome.result).toString();

@@ -80,7 +80,7 @@ export class ImportCalls {
   async settle(calls: readonly RowCall[]): Promise<(string | null)[]> {
     const since = Date.now();
     if (since - this.#markedAt > MARKER_TRUSTED_MILLIS) await this.mark();
-    for (let known: (Outcome | undefined)[] = []; ; ) {
+    for (let known: (Outcome | undefined)[] = []; ;) {
       const outcomes = await Promise.all(calls.map((call, at) => known[at] ?? this.#counted(call)));
       known = outcomes.map((each) => (isFinal(each) ? each : undefined));
       const open = outcomes[known.indexOf(undefined)];

@@ -90,7 +90,7 @@ export class Takers {
   }
 
   #offerToLeastLoaded(now: Micros): void {
-    for (let left = this.#linked(); left.length > 0; ) {
+    for (let left = this.#linked(); left.length > 0;) {
       const least = left.reduce((best, each) => (each.bytesInFlight < best.bytesInFlight ? each : best));
       this.#chosen = least;
       least.session.advance(now);

@@ -1,5 +1,5 @@
 import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { COUNTER_MAX } from "../ids.ts";
 import { InvariantViolation } from "../invariant.ts";
@@ -59,10 +59,10 @@ class Pair {
 
 const step = fc.record({ advance: fc.boolean(), by: fc.integer({ min: -3, max: 70 }) });
 
-test("holds what a map would hold, also far beyond 32 bits", () => {
+test("holds what a map would hold, also far beyond 32 bits", async () => {
   const start = fc.constantFrom(0, 1, 2 ** 31 - 5, 2 ** 32 - 5, COUNTER_MAX - 2000);
   const window = fc.constantFrom(1, 2, 7, 8, 9, 33, 64);
-  fc.assert(
+  await fc.assert(
     fc.property(window, start, fc.array(step, { maxLength: 30 }), (size, from, steps) => {
       const pair = new Pair(size, from);
       for (const { advance, by } of steps) {

@@ -121,7 +121,7 @@ class Comparison {
     const keys: Interval = this.#interval();
     const revision: number = this.#oldRevision();
     const found: string[] = [];
-    for (let start: Uint8Array | null = keys.start; start !== null; ) {
+    for (let start: Uint8Array | null = keys.start; start !== null;) {
       const page = lastOf(this.store, steps(range({ ...keys, start }, revision)));
       found.push(...page.entries.map((each) => nameOf(each.key) + show(each)));
       start = page.next;
@@ -135,7 +135,7 @@ class Comparison {
     const found: string[] = [];
     let { after, compacted } = ask(this.store, { type: "locate", keys, revision }, "located");
     expect(compacted).toBeLessThanOrEqual(revision);
-    for (let through = 0; through < this.#revision; ) {
+    for (let through = 0; through < this.#revision;) {
       const page = ask(this.store, { type: "feed", keys, after, withValues: true }, "feed");
       for (const each of page.changes)
         found.push(`${each.revision} ${nameOf(each.key)} ${show(each.before)} ${show(each.stored)}`);

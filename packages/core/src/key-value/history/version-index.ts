@@ -53,7 +53,7 @@ export class VersionIndex {
   /** The keys of an interval that have indexed changes, in ascending order. */
   *keysAfter(interval: Interval, { revision, number }: Position): Generator<IndexedKey> {
     const seek = this.#seeker(boundOf(interval.end));
-    for (let entry = seek(boundOf(interval.start)); entry !== undefined; ) {
+    for (let entry = seek(boundOf(interval.start)); entry !== undefined;) {
       const shifted = entry.key.subarray(0, -SUFFIX_BYTES);
       const key = shifted.map((byte) => byte - 1);
       const end = joinBytes(shifted, [1]);

@@ -1,5 +1,5 @@
 import { bytes, hash } from "@destiny/testkit/wire/vectors";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { noop } from "../../wire/peers/batch.ts";
@@ -79,7 +79,7 @@ test("a matrix of the largest cluster fits into a value", () => {
   expect(encodeMatrix(rows, largest, hash).bytes.length).toBeLessThan(2_097_152);
 });
 
-test("prime.md 5: eligibility agrees with sorting each column, also after summaries are replaced", () => {
+test("prime.md 5: eligibility agrees with sorting each column, also after summaries are replaced", async () => {
   const ten = FaultModel.byzantine(10);
   const numbers = fc.array(fc.nat(5), { minLength: 10, maxLength: 10 });
   const summaries = fc.array(fc.tuple(fc.nat(9), numbers), { maxLength: 40, size: "max" });
@@ -97,7 +97,7 @@ test("prime.md 5: eligibility agrees with sorting each column, also after summar
     expect(eligibleBy(rows, ten)).toEqual(sorted);
     expect(lead.isAhead).toBe(sorted.some((number, of) => number > (proposed[of] ?? 0)));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("numbers that make every pivot bad give the same eligibility", () => {

@@ -76,8 +76,7 @@ export type Answer<Function> = Function extends (...args: never) => infer Result
   ? UndefinedAsNull<Result>
   : never;
 type UndefinedAsNull<Result> =
-  | Exclude<Exclude<Result, Refusal>, void>
-  | (undefined extends Result ? null : never);
+  Exclude<Exclude<Result, Refusal>, void> | (undefined extends Result ? null : never);
 
 /** Makes a function that returns a promise a type error. */
 export type Synchronous<Functions> = NoInfer<{

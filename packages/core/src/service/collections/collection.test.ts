@@ -1,6 +1,6 @@
 import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, expectTypeOf, test } from "vitest";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { StateTree } from "../../state-tree/state-tree.ts";
@@ -12,9 +12,7 @@ import { collection } from "./collection.ts";
 fc.configureGlobal({ seed: 1 });
 
 type Step =
-  | { readonly set: string; readonly value: number }
-  | { readonly delete: string }
-  | { readonly fail: true };
+  { readonly set: string; readonly value: number } | { readonly delete: string } | { readonly fail: true };
 
 /** Runs several steps as one command, and can be asked for everything. */
 const store = defineService({
@@ -82,9 +80,9 @@ const step: fc.Arbitrary<Step> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ fail: true as const }) },
 );
 
-test("collections are ordered maps, and a command that throws changes nothing, whatever form the state has", () => {
+test("collections are ordered maps, and a command that throws changes nothing, whatever form the state has", async () => {
   const ranges = fc.record({ prefix: key, from: key, to: key, reverse: fc.boolean() }, { requiredKeys: [] });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.array(step, { maxLength: 60 }), { maxLength: 30 }), ranges, (commands, range) => {
       const flat = store.create();
       const other = store.create();

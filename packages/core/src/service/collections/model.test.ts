@@ -250,7 +250,7 @@ class Run {
     if (range.reverse) rows.reverse();
     const limit = 1 + this.below(Math.min(1_000, rows.length + 1));
     const found: unknown[] = [];
-    for (let after: string | null | undefined = null; after !== undefined; ) {
+    for (let after: string | null | undefined = null; after !== undefined;) {
       const paged = [index, { ...range, limit, after }];
       const page = this.machines[0].ask("page", paged) as {
         entries: [string][];

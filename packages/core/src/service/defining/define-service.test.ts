@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, expectTypeOf, test } from "vitest";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
@@ -173,8 +173,8 @@ const run = (service: Service, { key, length }: Step): void => {
   else service.apply(notes.command("write", { key, length }));
 };
 
-test("pages are a function of the state, whole but for the last, and load into the same state", () => {
-  fc.assert(
+test("pages are a function of the state, whole but for the last, and load into the same state", async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 8 }), fc.array(step, { maxLength: 3 }), (history, other) => {
       const service = notes.create();
       const last = new Map<string, Step>();
@@ -202,8 +202,8 @@ test("pages are a function of the state, whole but for the last, and load into t
   );
 });
 
-test("dirty are exactly the pages whose bytes are not what they were", () => {
-  fc.assert(
+test("dirty are exactly the pages whose bytes are not what they were", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(step, { maxLength: 3 }), { maxLength: 5 }), (rounds) => {
       const service = notes.create();
       let before: Uint8Array[] = [];

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noAssignInExpressions: these idioms are what is tested.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { collection } from "../collections/collection.ts";
@@ -54,7 +54,7 @@ test.each([
   ]);
 });
 
-test("a command does to a collection what it does to a Map, or fails and changes nothing", () => {
+test("a command does to a collection what it does to a Map, or fails and changes nothing", async () => {
   const statements: ((items: Free, key: string, held: Free[]) => unknown)[] = [
     (items, key, held) => held.push(items.get(key) ?? { n: 0 }),
     (items, key, held) => void items.set(key, held.at(-1)),
@@ -66,7 +66,7 @@ test("a command does to a collection what it does to a Map, or fails and changes
     (items) => [...items.entries()].map(([, value]: Free) => (value.n += 2)).length,
   ];
   const program = fc.array(fc.tuple(fc.constantFrom(...statements), fc.constantFrom("a", "b", "c")));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(program, fc.boolean()), { maxLength: 5 }), (commands) => {
       const service = start(ITEMS, 3);
       let model: Free = {};

@@ -1,5 +1,5 @@
 // biome-ignore-all lint/suspicious/noAssignInExpressions: these idioms are what is tested.
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeJson, encodeJson, PlainDataError } from "../values/canonical-json.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
@@ -94,9 +94,9 @@ function objectsIn(value: unknown): unknown[] {
 
 test.each([false, true])(
   "a command does what it does on a plain object, or changes nothing (drops undefined: %s)",
-  (drops) => {
+  async (drops) => {
     const outcomes = { committed: 0, refused: 0, thrown: 0 };
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.tuple(program, fc.nat(4)), { minLength: 1, maxLength: 4 }), (commands) => {
         const root = copyOf(INITIAL);
         for (const [statements, dice] of commands) {

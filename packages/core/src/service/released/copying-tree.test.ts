@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { encodeJson } from "../values/canonical-json.ts";
 import { CopyingTree } from "./copying-tree.ts";
@@ -71,8 +71,8 @@ const play = (state: Free, list: readonly [string, number, number][]): unknown[]
   list.map(([name, a, b]) => plain(mutations[name]?.(state, a, b)));
 const plain = (value: unknown): unknown => (value === undefined ? null : JSON.parse(JSON.stringify(value)));
 
-test("a command does to a draft what it does to the data itself", () => {
-  fc.assert(
+test("a command does to a draft what it does to the data itself", async () => {
+  await fc.assert(
     fc.property(steps, (list) => {
       const twin = fresh();
       const tree = new CopyingTree(fresh());
@@ -85,8 +85,8 @@ test("a command does to a draft what it does to the data itself", () => {
   );
 });
 
-test("a command that throws changes nothing, whatever it did before", () => {
-  fc.assert(
+test("a command that throws changes nothing, whatever it did before", async () => {
+  await fc.assert(
     fc.property(steps, steps, steps, (before, failing, after) => {
       const tree = new CopyingTree(fresh());
       const twin = new CopyingTree(fresh());

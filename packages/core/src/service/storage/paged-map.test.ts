@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../state-tree/node-store.ts";
@@ -38,8 +38,8 @@ function play(map: PagedMap, twin: Map<string, Uint8Array>, step: Change): void 
 const pagesOf = (map: PagedMap): Uint8Array[] =>
   Array.from({ length: map.pageCount }, (_, index) => map.page(index).slice());
 
-test("a paged map behaves like a Map with any number of pages", () => {
-  fc.assert(
+test("a paged map behaves like a Map with any number of pages", async () => {
+  await fc.assert(
     fc.property(history, pageCount, (steps, count) => {
       const map = new PagedMap({ pageCount: count });
       const twin = new Map<string, Uint8Array>();
@@ -49,22 +49,27 @@ test("a paged map behaves like a Map with any number of pages", () => {
   );
 });
 
-test("pages are a function of the entries, not of the history", () => {
-  fc.assert(
-    fc.property(history, pageCount, fc.infiniteStream(fc.nat()), (steps, count, numbers) => {
-      const map = new PagedMap({ pageCount: count });
-      const twin = new Map<string, Uint8Array>();
-      for (const step of steps) play(map, twin, step);
-      const shuffled = [...twin].map((entry) => ({ entry, at: numbers.next().value }));
-      const again = new PagedMap({ pageCount: count });
-      for (const { entry } of shuffled.sort((a, b) => a.at - b.at)) again.put(...entry);
-      expect(pagesOf(again)).toEqual(pagesOf(map));
-    }),
+test("pages are a function of the entries, not of the history", async () => {
+  await fc.assert(
+    fc.property(
+      history,
+      pageCount,
+      fc.iterator(fc.nat(), { minLength: Infinity }),
+      (steps, count, numbers) => {
+        const map = new PagedMap({ pageCount: count });
+        const twin = new Map<string, Uint8Array>();
+        for (const step of steps) play(map, twin, step);
+        const shuffled = [...twin].map((entry) => ({ entry, at: numbers.next().value ?? 0 }));
+        const again = new PagedMap({ pageCount: count });
+        for (const { entry } of shuffled.sort((a, b) => a.at - b.at)) again.put(...entry);
+        expect(pagesOf(again)).toEqual(pagesOf(map));
+      },
+    ),
   );
 });
 
-test("a page lists its entries in the order of their keys' bytes", () => {
-  fc.assert(
+test("a page lists its entries in the order of their keys' bytes", async () => {
+  await fc.assert(
     fc.property(fc.dictionary(key, value), (entries) => {
       const map = new PagedMap({ pageCount: 1 });
       for (const [name, bytes] of Object.entries(entries)) map.put(name, bytes);
@@ -76,8 +81,8 @@ test("a page lists its entries in the order of their keys' bytes", () => {
   );
 });
 
-test("loading the pages gives the same map, with every page dirty, and shares no bytes", () => {
-  fc.assert(
+test("loading the pages gives the same map, with every page dirty, and shares no bytes", async () => {
+  await fc.assert(
     fc.property(history, history, pageCount, (steps, before, count) => {
       const map = new PagedMap({ pageCount: count });
       const twin = new Map<string, Uint8Array>();
@@ -97,8 +102,8 @@ test("loading the pages gives the same map, with every page dirty, and shares no
   );
 });
 
-test("dirty are all pages at first, and then exactly those that changes touched", () => {
-  fc.assert(
+test("dirty are all pages at first, and then exactly those that changes touched", async () => {
+  await fc.assert(
     fc.property(history, fc.array(change, { maxLength: 5 }), pageCount, (steps, more, count) => {
       const map = new PagedMap({ pageCount: count });
       const twin = new Map<string, Uint8Array>();
@@ -183,9 +188,9 @@ test("a key without bytes is refused, and harmless to look for", () => {
   expect(map.size).toBe(0);
 });
 
-test("entries that are copied before they move are the same in the end, whatever changes meanwhile", () => {
+test("entries that are copied before they move are the same in the end, whatever changes meanwhile", async () => {
   const change = fc.tuple(fc.nat(60), fc.option(fc.nat(9)), fc.nat(3));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 200 }), fc.boolean(), (changes, isReplaced) => {
       const map = new PagedMap({ pageCount: 7 });
       const other = new PagedMap({ pageCount: 7 });

@@ -31,7 +31,7 @@ export class SortedNames {
 
   countBelow(name: string): number {
     let low = 0;
-    for (let high = this.#names.length; low < high; ) {
+    for (let high = this.#names.length; low < high;) {
       const middle = (low + high) >> 1;
       if ((this.#names[middle] as string) < name) low = middle + 1;
       else high = middle;

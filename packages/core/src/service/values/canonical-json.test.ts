@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DecodeError } from "../../wire/reader.ts";
 import { decodeJson, encodeJson, type Json, ownedCopy } from "./canonical-json.ts";
@@ -32,8 +32,8 @@ test("one spelling: sorted keys, no spaces", () => {
   );
 });
 
-test("decoding gives back the same data, and another copy of it the same bytes", () => {
-  fc.assert(
+test("decoding gives back the same data, and another copy of it the same bytes", async () => {
+  await fc.assert(
     fc.property(json, (value) => {
       const bytes = encodeJson(value);
       const decoded = decodeJson(bytes);
@@ -158,7 +158,7 @@ test("64 levels are plain data, 65 are not, and a million harm nobody", () => {
   expect(() => decodeJson(utf8("[".repeat(1_000_000)))).toThrow(DecodeError);
 });
 
-test("arbitrary bytes decode, or throw DecodeError and nothing else", () => {
+test("arbitrary bytes decode, or throw DecodeError and nothing else", async () => {
   const fragments = fc.array(
     fc.constantFrom("{", "}", "[", "]", ":", ",", '"a"', "1", "-0", "\\", "\u0000", "é"),
   );
@@ -166,7 +166,7 @@ test("arbitrary bytes decode, or throw DecodeError and nothing else", () => {
     fc.uint8Array({ maxLength: 10 }),
     fragments.map((parts) => utf8(parts.join(""))),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, (input) => {
       try {
         decodeJson(input);

@@ -23,6 +23,8 @@ export interface FunctionGuard {
   readonly countSize?: (steps: number) => void;
   /** Whether `countSize` counts at present. */
   readonly countsSizes?: () => boolean;
+  /** The newest minor version of Zod 4 whose definitions are read at the present feature level. */
+  readonly newestZod?: () => number;
   /** Gives a price to each function of an object that a service is about to get, unless a list says that it counts itself. */
   readonly priceMembers?: (origin: string, owner: object) => void;
   /** From feature level 9, counts the value of a getter by its size and prices its functions, unless that list has `name`. */

@@ -15,8 +15,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 }
 
 type Verdict<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly Issue[] };
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly Issue[] };
 
 interface Issue {
   readonly message: string;

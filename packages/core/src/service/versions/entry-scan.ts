@@ -100,7 +100,7 @@ export class EntryScan {
 
   *#inKeyOrder(): Generator<string[]> {
     for (const name of this.#collections) {
-      for (let first = ""; ; ) {
+      for (let first = ""; ;) {
         const keys = [...firstOf(keysIn(this.#map, name).between(first), BATCH_KEYS)];
         if (keys.length === 0) break;
         first = `${keys.at(-1)}\0`;

@@ -48,7 +48,7 @@ export function hashedKeyOf(key: Uint8Array): Uint8Array {
 /** The reverse of {@link keyOfText}. */
 export function textOfKey(key: Uint8Array): string {
   const units: number[] = [];
-  for (let at = 0; at < key.length; ) {
+  for (let at = 0; at < key.length;) {
     let unit = key[at] as number;
     const end = at + (unit < 0x80 ? 1 : unit < 0xe0 ? 2 : 3);
     if (unit >= 0x80) unit &= 0x1f;

@@ -217,7 +217,7 @@ export class GrpcCall {
 
   /** Appends the messages that a chunk completes. */
   #split(chunk: Buffer, messages: Buffer[]): void {
-    for (let rest = chunk; rest.length > 0; ) {
+    for (let rest = chunk; rest.length > 0;) {
       const end =
         this.#partial === null && rest.length >= PREFIX_BYTES
           ? PREFIX_BYTES + lengthOf(rest)

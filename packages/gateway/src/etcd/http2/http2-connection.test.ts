@@ -59,7 +59,7 @@ class Peer {
   readonly socket: Duplex = new Duplex({
     read: () => undefined,
     write: (bytes: Buffer, _, done) => {
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const next = frameAt(bytes, at) as Frame;
         this.#frames.push(next);
         at += HEAD_BYTES + next.payload.length;

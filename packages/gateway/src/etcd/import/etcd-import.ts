@@ -104,7 +104,7 @@ export class EtcdImport {
   }
 
   async #forLeases({ leases }: SourceSurvey, use: (id: Int64) => Promise<unknown>): Promise<void> {
-    for (const left = [...leases.values()]; left.length > 0; ) {
+    for (const left = [...leases.values()]; left.length > 0;) {
       this.#options.signal.throwIfAborted();
       await Promise.all(left.splice(-GROUP.keysMax).map(({ id }) => use(id)));
     }

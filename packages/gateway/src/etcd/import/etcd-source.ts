@@ -67,7 +67,7 @@ export class EtcdSource {
 
   /** All entries at a revision, in the order of their keys. */
   async *entries(revision: number, keysOnly = false): AsyncGenerator<SourceEntry> {
-    for (let key: Uint8Array = ZERO; ; ) {
+    for (let key: Uint8Array = ZERO; ;) {
       const { kvs, more } = await this.#call<Page>("KV/Range", {
         key,
         rangeEnd: ZERO,

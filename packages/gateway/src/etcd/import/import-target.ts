@@ -119,7 +119,7 @@ export class ImportTarget {
   }
 
   async *#pages(): AsyncGenerator<{ keys: typeof ALL; count: number }> {
-    for (let { start } = ALL; ; ) {
+    for (let { start } = ALL; ;) {
       const { count, next } = await this.store.runAlone({ ...COUNT, keys: { ...ALL, start } });
       yield { keys: { start, end: next ?? ALL.end }, count };
       if (next === null) return;

@@ -62,7 +62,7 @@ async function stream(...given: Parameters<typeof send>): Promise<() => Promise<
   const lines = createInterface(await send(...given))
     .on("error", () => undefined)
     [Symbol.asyncIterator]();
-  return async () => JSON.parse((await lines.next()).value);
+  return async () => JSON.parse((await lines.next()).value as string);
 }
 
 /** Returns the function that posts over one connection of HTTP/2. */

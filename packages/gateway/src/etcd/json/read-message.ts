@@ -11,17 +11,13 @@ const OPERANDS = ["version", "createRevision", "modRevision", "value", "lease"];
 /** The message in a JSON text. Throws an error that names the cause. */
 export function readMessage(type: protobuf.Type, text: string): object {
   const json: unknown = JSON.parse(text) ?? {};
-  const exact: unknown = /[:\s]-?[\d.]{16}/.test(text) ? JSON.parse(quoteLongNumbers(text)) : json;
+  const exact: unknown = /[:\s]-?[\d.]{16}/.test(text) ? JSON.parse(text, longNumberAsText) : json;
   return protojson.fromJson(type, knownFieldsOf(type, json, exact));
 }
 
-/** Node 20 does not give a reviver the digits of a number. */
-function quoteLongNumbers(text: string): string {
-  let isQuoted = false;
-  return text.replaceAll(/\\.|"|-?\d[\d.eE+-]{15,}/g, (token) => {
-    if (token === '"') isQuoted = !isQuoted;
-    return isQuoted || token === '"' ? token : `"${token}"`;
-  });
+/** A reviver that keeps the digits of a number which a double may round. */
+function longNumberAsText(_: string, value: unknown, { source = "" }: { source?: string } = {}): unknown {
+  return typeof value === "number" && /^-?\d.{15}/.test(source) ? source : value;
 }
 
 /**

@@ -109,7 +109,7 @@ export class WatchFeed {
   async #run(reader: ChangeReader): Promise<void> {
     reader.want(this.#wantedRevision);
     let isCurrent = true;
-    for (let pages = 0; !reader.isClosed; ) {
+    for (let pages = 0; !reader.isClosed;) {
       isCurrent = await (isCurrent ? reader.awaitPage() : reader.readPage("largeFeed"));
       this.#progress.notify();
       pages += 1;
@@ -155,7 +155,7 @@ export class WatchFeed {
     for (const [follower, own] of selected) follower.take(own);
     const bytes = memoryOfAll(changes);
     this.#recent.push(changes);
-    for (this.#recentBytes += bytes; this.#recentBytes > RECENT_BYTES_MAX; ) {
+    for (this.#recentBytes += bytes; this.#recentBytes > RECENT_BYTES_MAX;) {
       const oldest = this.#recent.shift() ?? [];
       this.#recentBytes -= memoryOfAll(oldest);
       this.#recentAfter = Math.max(this.#recentAfter, lastNumberOf(oldest));

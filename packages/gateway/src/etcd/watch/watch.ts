@@ -84,7 +84,7 @@ export class Watch implements Follower {
   /** Sends events, and resolves when the watch has ended. */
   async run(store: EtcdStore, feeds: WatchFeeds): Promise<void> {
     try {
-      for (let { isCurrent } = this.#plan; !this.#hasEnded; ) {
+      for (let { isCurrent } = this.#plan; !this.#hasEnded;) {
         const feed = feeds.find(this.scope);
         if (feed !== undefined) this.#join(feed);
         else if (isCurrent) await feeds.provide(this.scope, this.#after, (found) => this.#join(found));

@@ -1,5 +1,5 @@
 import { constants, createReadStream } from "node:fs";
-import { appendFile, rm, writeFile } from "node:fs/promises";
+import { open, rm } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { renameDurably } from "@destiny/system/files/replace-file";
@@ -150,7 +150,7 @@ export class KeyJournal {
     this.#nextWrite = undefined;
     this.#fileBytes = Number.POSITIVE_INFINITY;
     if (bytes > 2 * this.#bytes + SLACK_BYTES) return this.#rewrite();
-    await appendFile(this.#path, text, { flag: constants.O_WRONLY | constants.O_APPEND, flush: true });
+    await writeDurably(this.#path, constants.O_WRONLY | constants.O_APPEND, [text]);
     this.#fileBytes = bytes;
   }
 
@@ -159,10 +159,16 @@ export class KeyJournal {
     const lines = Array.from(this.#lines.values(), ({ text }) => text);
     const bytes = this.#bytes;
     await rm(draft, { force: true });
-    await writeFile(draft, partsOf(lines), { flag: "wx", mode: 0o600, flush: true });
+    await writeDurably(draft, "wx", partsOf(lines));
     renameDurably(draft, this.#path);
     this.#fileBytes = bytes;
   }
+}
+
+async function writeDurably(path: string, flags: string | number, parts: Iterable<string>): Promise<void> {
+  await using file = await open(path, flags, 0o600);
+  for (const part of parts) await file.writeFile(part);
+  await file.sync();
 }
 
 function* partsOf(lines: readonly string[]): Generator<string> {

@@ -66,7 +66,7 @@ const turn = (): Promise<void> => new Promise((resolve) => setImmediate(resolve)
 
 /** Until nothing happens any more. */
 async function settle({ done, asked }: Witness): Promise<void> {
-  for (let before = -1; before !== done.length + asked.length; ) {
+  for (let before = -1; before !== done.length + asked.length;) {
     before = done.length + asked.length;
     for (let i = 0; i < 20; i += 1) await turn();
   }
@@ -85,7 +85,7 @@ test("one peer has few checks in flight, so that another peer's checks start soo
 test("all that waits is verified and handed on in the end", async () => {
   const witness = open(CHECKS);
   for (let i = 0; i < 200; i += 1) witness.ingress.onFrame(FLOODER, FRAME);
-  for (let answered = 0; answered < 200; ) {
+  for (let answered = 0; answered < 200;) {
     await settle(witness);
     for (; answered < witness.asked.length; answered += 1) witness.asked[answered]?.();
   }

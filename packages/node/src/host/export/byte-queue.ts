@@ -44,7 +44,7 @@ export class ByteQueue {
     if (first.length === length) return first;
     const bytes = new Uint8Array(length);
     bytes.set(first);
-    for (let filled = first.length; filled < length; ) {
+    for (let filled = first.length; filled < length;) {
       const piece = this.#takeOfChunk(length - filled);
       bytes.set(piece, filled);
       filled += piece.length;

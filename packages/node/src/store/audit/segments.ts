@@ -39,7 +39,7 @@ export function scanSegment(
   const slots: SequenceNumber[] = [];
   const ends: number[] = [];
   let endsInCheckpoint = false;
-  for (let offset = 0; offset < bytes.length; ) {
+  for (let offset = 0; offset < bytes.length;) {
     const body = bodyAt(bytes, offset);
     if (typeof body === "string" || body.length < SLOT_BYTES)
       return { slots: slots.slice(0, -1), ends: ends.slice(0, -1), damagedAt: offset, mayBeCut: false };

@@ -2,7 +2,7 @@
 // delete data. So it keeps them in files that only its next start deletes.
 import { randomBytes } from "node:crypto";
 import { rmSync } from "node:fs";
-import { mkdir, writeFile } from "node:fs/promises";
+import { mkdir, open } from "node:fs/promises";
 import { join } from "node:path";
 
 const FOLDER = "spare";
@@ -16,8 +16,10 @@ export async function keepSpareFiles(dir: string, diskBytes: number): Promise<vo
     await mkdir(join(dir, FOLDER), { mode: 0o700 });
     // Zeros would take no space on a file system that compresses.
     const bytes = randomBytes(Math.ceil(Math.min(SPARE.bytesMax, diskBytes / DISK_PER_SPARE) / SPARE.files));
-    for (let file = 0; file < SPARE.files; file += 1)
-      await writeFile(join(dir, FOLDER, `${file}`), bytes, { flag: "wx", mode: 0o600 });
+    for (let number = 0; number < SPARE.files; number += 1) {
+      await using file = await open(join(dir, FOLDER, `${number}`), "wx", 0o600);
+      await file.writeFile(bytes);
+    }
   } catch {
     // The folder exists, or the disk is full already. The store reports the failures of its disk.
   }

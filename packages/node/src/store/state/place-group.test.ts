@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { GROUP_SIZE, PLACES_END, PlaceGroup } from "./place-group.ts";
 
@@ -8,7 +8,7 @@ const change = fc.tuple(
   fc.constantFrom(null, null, 0, 1, 2 ** 32 + 5, PLACES_END - 1),
 );
 
-test("a group holds what a map would, up to the last index and the last place", () => {
+test("a group holds what a map would, up to the last index and the last place", async () => {
   const property = fc.property(fc.array(change, { maxLength: 40, size: "max" }), (changes) => {
     const group = new PlaceGroup();
     const model = new Map<number, number>();
@@ -24,5 +24,5 @@ test("a group holds what a map would, up to the last index and the last place", 
     expect(visited).toEqual([...model].sort(([a], [b]) => a - b));
     expect(group.size).toBe(model.size);
   });
-  fc.assert(property, { seed: 1 });
+  await fc.assert(property, { seed: 1 });
 });

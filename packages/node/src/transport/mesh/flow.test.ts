@@ -74,7 +74,7 @@ test("an older peer gets whole frames in order, and no flow control", async () =
   const zero = await bed.open(0, {}, { links });
   const lengths: number[] = [];
   const parser = new FrameParser(1e6, (frame) => lengths.push(frame.length));
-  greet(HEARTBEAT_PROTOCOL).on("data", (bytes) => parser.push(bytes));
+  greet(HEARTBEAT_PROTOCOL).on("data", (bytes: Buffer) => parser.push(bytes));
   await until(() => links.of(1).isUp);
   zero.mesh.send(1, new Uint8Array(500_000), BULK);
   zero.mesh.send(1, new Uint8Array(3));
@@ -120,7 +120,7 @@ test("a peer that keeps no view changes gets each copy whole", async () => {
   const zero = await bed.open(0);
   const lengths: number[] = [];
   const parser = new FrameParser(1e6, (frame) => lengths.push(frame.length));
-  greet(FLOW_PROTOCOL).on("data", (bytes) => parser.push(bytes));
+  greet(FLOW_PROTOCOL).on("data", (bytes: Buffer) => parser.push(bytes));
   await until(() => lengths.includes(FLOW_FRAME_BYTES));
   for (const bytes of [5_000, 5_000, 3]) zero.mesh.send(1, new Uint8Array(bytes), VIEW_CHANGE);
   await until(() => lengths.includes(3));

@@ -1,5 +1,5 @@
 import { FrameParser } from "@destiny/core/wire/frame-parser";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FRAME_COST_BYTES, SendQueue } from "./send-queue.ts";
 
@@ -40,14 +40,14 @@ test("the queue's bound includes headers and each frame's overhead, and taken fr
   expect(queue.push(new Uint8Array(26 + FRAME_COST_BYTES))).toBe(true);
 });
 
-test("any frames, taken in any pieces, are the stream that the parser reads", () => {
+test("any frames, taken in any pieces, are the stream that the parser reads", async () => {
   const sizes = fc.array(
     fc.oneof(fc.integer({ min: 1, max: 300 }), fc.integer({ min: 16_000, max: 90_000 })),
     {
       maxLength: 30,
     },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 32_768, max: 200_000 }), (lengths, chunk) => {
       const queue = new SendQueue(1 << 30);
       const read: number[] = [];

@@ -5,11 +5,8 @@ import { setFlagsFromString } from "node:v8";
  * versions and between systems. This option of V8 selects the earlier implementation.
  */
 export const PORTABLE_POWERS_OPTION = "--no-use-std-math-pow";
-const FIRST_NODE_WITH_OPTION = 24;
 
-let isPortable =
-  Number.parseInt(process.versions.node, 10) < FIRST_NODE_WITH_OPTION ||
-  process.execArgv.includes(PORTABLE_POWERS_OPTION);
+let isPortable = process.execArgv.includes(PORTABLE_POWERS_OPTION);
 let mayChange = true;
 
 /**

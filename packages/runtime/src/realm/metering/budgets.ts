@@ -1,10 +1,13 @@
 // Applies the limits of a call to a user's functions, also in background steps.
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { ZOD_MINORS } from "@destiny/core/service/values/constraints/zod-constraint";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { sizeMeter } from "../../determinism/built-ins/size-meter.ts";
 import { throwingSnapshot } from "./counted-errors.ts";
 import { CountedCall, countSizeSteps, countSteps, meter, noteThrown, resetMeter } from "./meter.ts";
+
+const NEWER_ZOD_LEVEL = 9;
 
 sizeMeter.count = countSizeSteps;
 sizeMeter.isEnabled = () => meter.countsSizes;
@@ -59,6 +62,7 @@ export function countingGuard(inner: FunctionGuard): FunctionGuard {
     count: countSteps,
     countSize: countSizeSteps,
     countsSizes: () => meter.countsSizes && meter.call !== undefined,
+    newestZod: () => (meter.level >= NEWER_ZOD_LEVEL ? ZOD_MINORS.newest : ZOD_MINORS.oldest),
     isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
   } satisfies FunctionGuard);
 }

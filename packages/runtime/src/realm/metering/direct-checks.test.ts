@@ -7,7 +7,7 @@ import { applyToCopy } from "@destiny/core/service/values/constraints/direct-che
 import { zodConstraintOf } from "@destiny/core/service/values/constraints/zod-constraint";
 import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/values/function-guard";
 import type { StandardSchema } from "@destiny/core/service/values/standard-schema";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { z } from "zod";
 import * as mini from "zod/mini";
@@ -81,7 +81,7 @@ test("all other schemas are left to their library", () => {
   const replaced = Object.assign(z.int(), { "~standard": z.never()["~standard"] });
   const older = z.int();
   const newer = z.int();
-  Object.assign(newer._zod, { version: { major: 4, minor: 7 } });
+  Object.assign(newer._zod, { version: { major: 4, minor: 8 } });
   const parsed = z.array(z.withParser(z.int(), () => 0));
   Object.assign(older._zod, { version: { major: 4, minor: 5 } });
   const others = [...UNLISTED, replaced, older, newer, parsed, { "~standard": z.int()["~standard"] }];
@@ -136,17 +136,15 @@ test("a container is still read after Zod has run it", () => {
   expect([1, 2, 3].map((b) => accepts(schema, { a: [[{ b }]] }))).toEqual([true, true, true]);
 });
 
-test("nested schemas accept directly only what Zod gives unchanged, with Zod's order of keys", () => {
+test("nested schemas accept directly only what Zod gives unchanged, with Zod's order of keys", async () => {
   const cases = fc.tuple(
     fc.constantFrom(...LISTED),
     fc.constantFrom(...VALUES),
     fc.array(fc.constantFrom(...WRAPPERS), { maxLength: 4 }),
   );
-  const accepted = fc
-    .sample(cases, { numRuns: 2_000, seed: 1 })
-    .filter(([schema, value, wrappers]) =>
-      accepts(...wrappers.reduce<Case>((inner, wrap) => wrap(inner), [schema, value])),
-    );
+  const accepted = (await fc.sample(cases, { numRuns: 2_000, seed: 1 })).filter(([schema, value, wrappers]) =>
+    accepts(...wrappers.reduce<Case>((inner, wrap) => wrap(inner), [schema, value])),
+  );
   expect(accepted.length).toBeGreaterThan(100);
 });
 
@@ -162,7 +160,7 @@ test("only a call that counts sizes leaves Zod out, and its check has a limit", 
   const check = (value: unknown) =>
     runCall(callLimitsOf({ work: 1_000 }), undefined, () => applyToCopy(schema, value, "add"));
 
-  resetMeter(true, 8);
+  resetMeter(true, 9);
   expect(check([1])).toEqual([1]);
   const run = vi.spyOn(schema._zod, "run");
   expect(() => check(Array(50_000).fill(1))).toThrow("units of work");
@@ -171,21 +169,25 @@ test("only a call that counts sizes leaves Zod out, and its check has a limit", 
   resetMeter(true, 7);
   check([1]);
   expect(run).toHaveBeenCalledTimes(2);
-  resetMeter(true, 8);
+  resetMeter(true, 9);
   Object.assign(schema["~standard"], { validate: refuse });
   expect(() => check([1])).toThrow("add: no");
 });
 
 test.each([
-  [7, 5],
-  [8, 0],
+  [7, 6, 5],
+  [8, 6, 0],
+  [8, 7, 5],
+  [9, 6, 0],
+  [9, 7, 0],
+  [9, 8, 5],
 ])(
-  "at level %i, an argument, entry, event, scheduled call and result run their schema %i times",
-  (level, runs) => {
+  "at level %i with Zod 4.%i, an argument, entry, event, scheduled call and result run their schema %i times",
+  (level, minor, runs) => {
     const content = `import { collection, command, defineService } from "destiny";
     let runs = 0;
     function ZodNumber(def) {
-      this._zod = { constr: ZodNumber, version: { major: 4, minor: 6 }, def, run: (given) => (runs++, given) };
+      this._zod = { constr: ZodNumber, version: { major: 4, minor: ${minor} }, def, run: (given) => (runs++, given) };
       this["~standard"] = { validate: (value) => ({ value: this._zod.run({ value }).value }) };
     }
     const number = new ZodNumber({ type: "number" });

@@ -1,7 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
@@ -131,8 +131,8 @@ function expressionOf(choices: number[], kind = "E", depth = 0): string {
   return form.replaceAll(/[ERT]/g, (inner) => expressionOf(choices, inner, depth + 1));
 }
 
-test("random expressions keep their results and the order of their effects", () => {
-  const drawn = fc.sample(fc.array(fc.noBias(fc.nat()), { minLength: 60 }), { seed: 8, numRuns: 400 });
+test("random expressions keep their results and the order of their effects", async () => {
+  const drawn = await fc.sample(fc.array(fc.noBias(fc.nat()), { minLength: 60 }), { seed: 8, numRuns: 400 });
   const bodies = drawn.map(
     (choices) => `let x = 1, y = "3"; const log = [];
     function f(...given) { log.push(this === o, ...given.map(String)); return o }

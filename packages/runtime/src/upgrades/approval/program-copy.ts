@@ -36,8 +36,7 @@ export interface ProgramCopy {
 
 /** The service of a copy, or why the copy cannot run. */
 export type LoadedCopy =
-  | { readonly approved: string | null; readonly program: ServiceVersion }
-  | { readonly failure: string };
+  { readonly approved: string | null; readonly program: ServiceVersion } | { readonly failure: string };
 
 /** Replaces the copy in a replica's folder, unless the folder has this copy already. */
 export function saveCopy(directory: string, copy: ProgramCopy): void {

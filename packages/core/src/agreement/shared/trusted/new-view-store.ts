@@ -34,8 +34,7 @@ interface ValidNewView {
  * is a valid NewView that exceeds `DEPENDENCIES_MAX`, and which stays a candidate until it is established.
  */
 export type Judgement =
-  | { readonly valid: boolean; readonly unestablished?: NewView }
-  | { readonly missing: View };
+  { readonly valid: boolean; readonly unestablished?: NewView } | { readonly missing: View };
 
 /**
  * Keeps the valid NewViews, the candidates awaiting validation, and their acks (hybster.md 6.2). Each

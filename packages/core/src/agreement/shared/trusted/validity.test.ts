@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
 import type { SequenceNumber, View } from "../../../kernel/ids.ts";
 import { Anchor } from "../../../wire/peers/anchor.ts";
@@ -227,17 +227,17 @@ describe("a replica that does as it should, and one that hides something", () =>
     return { viewChange, links };
   }
 
-  test("is valid, always", () => {
-    fc.assert(
+  test("is valid, always", async () => {
+    await fc.assert(
       fc.property(history, (past) => {
         expect(isValidViewChange(validityRules, honest(past).viewChange, FIRST_BASE)).toBe(true);
       }),
     );
   });
 
-  test("is invalid, whichever steps or Prepares it leaves out, whatever it says of its last act", () => {
+  test("is invalid, whichever steps or Prepares it leaves out, whatever it says of its last act", async () => {
     const lie = fc.record({ dropped: fc.nat(5), said: fc.nat(WINDOW), kept: fc.nat(WINDOW) });
-    fc.assert(
+    await fc.assert(
       fc.property(history, lie, (past, { dropped, said, kept }) => {
         const { viewChange, links } = honest(past);
         const shown = links.filter((_, index) => index !== dropped || index === links.length - 1);

@@ -51,7 +51,7 @@ function stage({
   /** Whether repeating these waits for ten seconds leads to a complaint. */
   const complains = (waits: readonly number[], step: TimedWait = delays.decision): boolean => {
     complaints = 0;
-    for (const end = now + 10e6; now < end; )
+    for (const end = now + 10e6; now < end;)
       for (const millis of waits) {
         seq += 1;
         step.begin(seq, 0);

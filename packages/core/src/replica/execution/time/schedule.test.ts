@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { TIME_LIMITS } from "./limits.ts";
@@ -58,7 +58,7 @@ test("with shares a client may hold as much as stays free, also after the schedu
   expect(first.refusal(demand(ANN, scheduledMax - 3, scheduledBytesMax - 30))).toBeNull();
 });
 
-test("commands leave in order whichever others are removed, and a removed command leaves no entry and frees its room", () => {
+test("commands leave in order whichever others are removed, and a removed command leaves no entry and frees its room", async () => {
   const times = fc.array(fc.record({ at: fc.nat(20), isRemoved: fc.boolean() }), { size: "medium" });
   const check = fc.property(times, (commands) => {
     const entries = mapEntries();
@@ -74,5 +74,5 @@ test("commands leave in order whichever others are removed, and a removed comman
     expect(kept.map(() => schedule.take().number)).toEqual(kept.map((each) => each.number));
     expect([...entries.entries()]).toEqual([]);
   });
-  fc.assert(check, { seed: 1 });
+  await fc.assert(check, { seed: 1 });
 });

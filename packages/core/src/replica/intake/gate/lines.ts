@@ -75,7 +75,7 @@ export class Lines {
   /** Moves one session of each holder that is below its limit again to the common lines. */
   #rejoin(lines: Map<Digest, Turns<Session>>, isAtLimit: OwnLimit): void {
     for (const [holder, turns] of lines) {
-      for (let hasJoined = isAtLimit(holder); !hasJoined && turns.size > 0; ) {
+      for (let hasJoined = isAtLimit(holder); !hasJoined && turns.size > 0;) {
         const [line, session] = this.#next(turns, true);
         const apart = this.#apart(line, session, false);
         this.#put(line, session, apart);

@@ -369,7 +369,7 @@ export class EventLog implements DirectPart {
 
 /** Repeats a step, which returns the size of an event or 0 at the end, within `TRIM_WORK`. */
 function repeat(appendedBytes: number, step: () => number): void {
-  for (let credit = appendedBytes, work = 0; work < TRIM_WORK.bytes; ) {
+  for (let credit = appendedBytes, work = 0; work < TRIM_WORK.bytes;) {
     const bytes = step();
     if (bytes === 0) return;
     if (credit > 0) credit -= bytes;

@@ -24,8 +24,7 @@ export interface NumberedEvent extends ServiceEvent {
  * page without an audience, as released clients ask for it, leaves out all events that name readers.
  */
 export type Audience =
-  | "everyone"
-  | { readonly key: Digest; readonly epoch: number; readonly certified?: CertifiedAudience };
+  "everyone" | { readonly key: Digest; readonly epoch: number; readonly certified?: CertifiedAudience };
 
 /** One key of a user. From feature level 8, its page also has the events for its roles. */
 interface CertifiedAudience {

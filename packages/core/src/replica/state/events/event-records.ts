@@ -98,7 +98,7 @@ export class EventRecords {
   /** Null for a long record, and for a record from before the log had groups. */
   #findInGroup(number: number): { readonly record: Uint8Array; readonly isLast: boolean } | null {
     const group = (this.#groups ? this.#entries.get(keyOfGroup(number)) : undefined) ?? NOTHING;
-    for (let at = 0; at < group.length; ) {
+    for (let at = 0; at < group.length;) {
       const end = endOfRecord(group, at);
       if (group[at] === number % GROUP_RECORDS)
         return { record: group.subarray(at + HEAD_BYTES, end), isLast: end === group.length };

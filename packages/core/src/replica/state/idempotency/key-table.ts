@@ -204,7 +204,7 @@ export class KeyTable implements DirectPart {
       this.#closed = this.#created;
       this.#closedAt = now;
     }
-    for (let cost = 0; cost < KEY_LIMITS.deletedPerRoundMax && (heap.earliest <= now || this.#mustShrink); )
+    for (let cost = 0; cost < KEY_LIMITS.deletedPerRoundMax && (heap.earliest <= now || this.#mustShrink);)
       cost += GROUP_COST + this.#deleteKeys(groups.remove(heap.pop()));
     this.#earliestExpiry = heap.earliest;
   }

@@ -128,7 +128,7 @@ export class PagedPart implements CopiedPart {
     for (const index of all ? Array.from({ length: pageCount }, (_, each) => each) : dirty) {
       if (index < pageCount) this.#entries.put(pageName(index), this.#state.page(index));
     }
-    for (let index = pageCount; this.#entries.delete(pageName(index)); ) index += 1;
+    for (let index = pageCount; this.#entries.delete(pageName(index));) index += 1;
   }
 
   load(found: ValuesByName): void {

@@ -203,7 +203,7 @@ export class UserTable implements DirectPart {
 
   /** Ends the expired keys, and deletes the records of ended ones. Called when a round has given a time. */
   advance(): void {
-    for (let left = STEP_KEYS_MAX; left > 0 && this.keys.firstDue <= this.#options.now(); ) {
+    for (let left = STEP_KEYS_MAX; left > 0 && this.keys.firstDue <= this.#options.now();) {
       const records = this.keys.first().slice(0, left);
       left -= records.length;
       for (const record of records) {

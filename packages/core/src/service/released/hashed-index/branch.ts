@@ -40,7 +40,7 @@ export class Branch {
   find(key: string, isStrict: boolean): number {
     const { bounds } = this;
     let low = 0;
-    for (let high = bounds.length - 1; low < high; ) {
+    for (let high = bounds.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1;
       const bound = bounds[middle] as string;
       if (isStrict ? bound < key : bound <= key) low = middle;

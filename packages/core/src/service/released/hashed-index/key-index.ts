@@ -123,7 +123,7 @@ export class KeyIndex {
    */
   *ascending(from: string, to?: string): Generator<string> {
     const seen = this.#changes.observer?.readRange(this.#name, from, to);
-    for (let start: string | undefined = from; start !== undefined; ) {
+    for (let start: string | undefined = from; start !== undefined;) {
       const path = this.#find(start, "at");
       const version = this.#version;
       const { keys, hasHigher } = path.leaf.between(start, to);
@@ -141,7 +141,7 @@ export class KeyIndex {
   /** Like {@link ascending}, in descending order. */
   *descending(from: string, to?: string): Generator<string> {
     const seen = this.#changes.observer?.readRange(this.#name, from, to);
-    for (let end = to; end !== ""; ) {
+    for (let end = to; end !== "";) {
       const path = this.#find(end, "before");
       const version = this.#version;
       const { keys, hasLower } = path.leaf.between(from, end);

@@ -1,6 +1,6 @@
 // Reads the definitions that Zod keeps in `_zod.def`. One class, check or option that is not listed here leaves the
 // whole schema to Zod. The lists decide the counted work, so a change to them needs a new feature level.
-import { countSize } from "../function-guard.ts";
+import { countSize, functionGuard } from "../function-guard.ts";
 import type { StandardSchema } from "../standard-schema.ts";
 import type { Bounds, Constraint } from "./constraint.ts";
 import {
@@ -26,6 +26,9 @@ interface Zod extends StandardSchema {
       };
   };
 }
+
+/** The minor versions of Zod 4 for which the lists hold. Feature level 8 knows only the oldest. */
+export const ZOD_MINORS = { oldest: 6, newest: 7 } as const;
 
 /** The size steps for reading one schema or check. */
 const READING_STEPS = 400;
@@ -67,7 +70,7 @@ const NUMBER_CHECKS = ["NumberFormat", "CheckGreaterThan", "CheckLessThan"];
 const LENGTH_CHECKS = ["CheckMinLength", "CheckMaxLength", "CheckLengthEquals"];
 const BOOLEANS: ReadonlySet<unknown> = new Set([false, true]);
 
-/** Null unless the schema is of Zod 4.6, and has only listed parts with their original functions. */
+/** Null unless the schema is of a known version of Zod, and has only listed parts with their original functions. */
 export function zodConstraintOf(schema: StandardSchema): Constraint | null {
   if (!Object.hasOwn(schema, "_zod")) return null;
   try {
@@ -94,8 +97,7 @@ class Reader {
   #readDefinition(schema: Zod, level: number): Constraint {
     const { def, version } = schema._zod;
     this.#parts += 1;
-    // Another minor version may give the same definition another meaning.
-    demand(this.#parts <= PARTS_MAX && level <= LEVELS_MAX && version.major === 4 && version.minor === 6);
+    demand(this.#parts <= PARTS_MAX && level <= LEVELS_MAX && isKnown(version));
     const checks = [...(def.check === undefined ? [] : [schema]), ...(def.checks ?? [])];
     countSize(READING_STEPS * (1 + checks.length));
     if (def.type === "string" && checks.some(isFormat)) {
@@ -116,6 +118,12 @@ class Reader {
         return withoutChecks(schema, inner);
     }
   }
+}
+
+/** Another minor version may give the same definition another meaning. */
+function isKnown({ major, minor }: Zod["_zod"]["version"]): boolean {
+  const newest = functionGuard().newestZod?.() ?? ZOD_MINORS.newest;
+  return major === 4 && minor >= ZOD_MINORS.oldest && minor <= newest;
 }
 
 function withoutChecks(schema: Zod, inner: (part: Zod) => Constraint): Constraint {

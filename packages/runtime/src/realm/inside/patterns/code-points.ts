@@ -8,7 +8,7 @@ const END = 0x11_0000;
 /** The number of bounds that are at most `code`. It is odd for a member. */
 export function rankOf(bounds: readonly number[], code: number): number {
   let low = 0;
-  for (let high = bounds.length; low < high; ) {
+  for (let high = bounds.length; low < high;) {
     const middle = (low + high) >> 1;
     if ((bounds[middle] as number) <= code) low = middle + 1;
     else high = middle;
@@ -23,7 +23,7 @@ function combine(
   keeps: (one: number, other: number) => number,
 ): CodePoints {
   const bounds: number[] = [];
-  for (let at = 0, otherAt = 0; at < one.length || otherAt < other.length; ) {
+  for (let at = 0, otherAt = 0; at < one.length || otherAt < other.length;) {
     const code = Math.min(one[at] ?? END, other[otherAt] ?? END);
     if (one[at] === code) at += 1;
     if (other[otherAt] === code) otherAt += 1;

@@ -75,7 +75,7 @@ export class NativeBound {
     const stepsMax = this.steps + ANALYSIS_STEPS_MAX;
     const seen = new Set<string>();
     let width = 0;
-    for (let states = [[this.#program.start.id * COUNTS]]; states.length > 0; ) {
+    for (let states = [[this.#program.start.id * COUNTS]]; states.length > 0;) {
       const following: number[][] = [];
       for (const state of states) {
         const waiting: number[] = [];

@@ -110,7 +110,7 @@ function advance(pattern: Pattern, text: string, at: number): number {
 }
 
 function eachMatch(pattern: Pattern, text: string, visit: (found: RegExpExecArray) => void): void {
-  for (let found = pattern.find(text, 0); found !== null; ) {
+  for (let found = pattern.find(text, 0); found !== null;) {
     visit(found);
     found = pattern.find(
       text,
@@ -222,7 +222,7 @@ function piecesOf(pattern: Pattern, text: string, countMax: number) {
   let lastMatchAt = -1;
   const pieces: unknown[] = [];
   let end = 0;
-  for (let at = 0; at < text.length && pieces.length < countMax; ) {
+  for (let at = 0; at < text.length && pieces.length < countMax;) {
     const found = pattern.find(text, at);
     if (found === null || found.index === text.length) break;
     at = found.index + found[0].length;

@@ -48,7 +48,7 @@ export class StandardPattern extends Pattern {
     if (scan === undefined) return this.#run(text, from, width, this.program.isAnchored);
     const positionSteps = width / OPERATIONS_PER_STEP;
     const attemptSteps = SEARCH_STEPS + this.program.names.length + (this.bound.overrun + 1) * positionSteps;
-    for (let at = from, saved = 0; ; ) {
+    for (let at = from, saved = 0; ;) {
       const start = scan.find(text, at);
       const scanSteps = scan.steps(text, at, start < 0 ? text.length : start);
       countSizeSteps(scanSteps);

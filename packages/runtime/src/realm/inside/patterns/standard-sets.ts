@@ -63,7 +63,7 @@ class StandardStrings implements StringSet {
     const ends = this.#root.has(END) ? [from] : [];
     const edge = direction < 0 ? 0 : text.length;
     let trie: Trie | undefined = this.#root;
-    for (let at = from; trie !== undefined && at !== edge; ) {
+    for (let at = from; trie !== undefined && at !== edge;) {
       count(STRING_CHARACTER_STEPS);
       const end = at + direction * (splitsPair(text, at + direction) ? 2 : 1);
       const code = text.codePointAt(Math.min(at, end)) as number;

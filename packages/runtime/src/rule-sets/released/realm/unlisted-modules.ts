@@ -152,7 +152,7 @@ function adopterInto(realm: typeof globalThis): (root: unknown) => unknown {
       .map((name) => [Reflect.get(globalThis, name)?.prototype, Reflect.get(realm, name).prototype]),
   );
   return (root) => {
-    for (const waiting = [root]; waiting.length > 0; ) {
+    for (const waiting = [root]; waiting.length > 0;) {
       const value = waiting.pop();
       if (typeof value !== "object" || value === null) continue;
       const prototype = prototypes.get(Object.getPrototypeOf(value));
