@@ -4,7 +4,7 @@ import { types } from "node:util";
 const NO_FUNCTION = " is not a function";
 /** V8 cuts a quoted text at this length. */
 const SUBJECT_LENGTH_MAX = 100;
-/** V8 joins a message without copying the value that it quotes. Reading a longer one would cost more than a catch counts. */
+/** The fixed price of a catch covers a message of this length. */
 const READ_LENGTH_MAX = 16_384;
 /** An expression of the program, such as `items.map`, which all versions quote alike. */
 const EXPRESSION =
@@ -49,12 +49,16 @@ export function keepMessage(error: unknown): void {
   if (types.isNativeError(error)) settled.add(error);
 }
 
-/** Changes the message of an error that a service has caught to the wording that is common to all versions of Node. */
-export function rewordMessage(error: unknown): void {
-  if (!types.isNativeError(error) || settled.has(error) || !isOfEngineClass(error)) return;
+/**
+ * Changes the message of an error that a service has caught to the wording that is common to all versions of Node.
+ * Returns how many characters V8 has copied into it, rounded down so that the wording rarely matters.
+ */
+export function rewordMessage(error: unknown): number {
+  if (!types.isNativeError(error) || settled.has(error) || !isOfEngineClass(error)) return 0;
   settled.add(error);
   const message: unknown = Object.getOwnPropertyDescriptor(error, "message")?.value;
-  if (typeof message !== "string") return;
+  if (typeof message !== "string") return 0;
   const common = commonWording(message);
   if (common !== message) Reflect.set(error, "message", common);
+  return message.length - (message.length % READ_LENGTH_MAX);
 }

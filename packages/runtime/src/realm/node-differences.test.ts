@@ -134,15 +134,21 @@ test("an error that a service has made keeps its message", () => {
   expect(evaluate(9, thrown).map(({ result }) => result)).toEqual(makers.map(() => message));
 });
 
-test("the time of a catch does not grow with the message", () => {
-  const often = (code: string) =>
-    `((text, error) => { for (let at = 0; at < 300; at++) try { ${code}; } catch {} return 1; })("a".repeat(1e7), new TypeError())`;
+const catchingOften = (code: string, length: number): string =>
+  `((text, error) => { for (let at = 0; at < 100; at++) try { ${code}; } catch {} return 1; })("a".repeat(${length}), new TypeError())`;
+
+test("a catch counts the value that V8 has copied into the message", () => {
+  const lengths = [1e3, 1e5, 2e5];
+  const expressions = lengths.map((length) => catchingOften("Map.prototype.get.call(text)", length));
+  const [short = 0, long = 0, twice = 0] = evaluate(9, expressions).map(({ units }) => units);
+  expect(long).toBeGreaterThan(2 * short);
+  expect((twice - short) / (long - short)).toBeCloseTo(2, 0);
+});
+
+test("the time of a catch does not grow with a message that the service has set", () => {
+  const often = catchingOften("error.message = at + text; throw error", 1e7);
   const before = process.cpuUsage();
-  const outcomes = evaluate(
-    9,
-    ["Map.prototype.get.call(text)", "error.message = at + text; throw error"].map(often),
-  );
-  expect(outcomes.map(({ result }) => result)).toEqual([1, 1]);
+  expect(evaluate(9, [often, often, often]).map(({ result }) => result)).toEqual([1, 1, 1]);
   expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
 });
 

@@ -8,6 +8,7 @@ import { countingGuard } from "../../metering/budgets.ts";
 import { countSizeSteps, isAlikeOnAllNodes, meter, noteThrown } from "../../metering/meter.ts";
 import { OWN_GUARD } from "../prices/own-functions.ts";
 import { PRICES_RUNTIME } from "../prices/runtime.ts";
+import { STEPS } from "../prices/sizes.ts";
 import { enter, Frame, leave, levelsOf, step } from "./counters.ts";
 import { countedSource, instrumentGeneratedFunctions } from "./generated-functions.ts";
 import { findCostlyBuiltIns } from "./released/counted-built-ins.ts";
@@ -44,7 +45,7 @@ export const METERING_RUNTIME: object = {
     given === Reflect.get(globalThis, "eval") ? countedSource(source) : source,
   caught(steps: number, error: unknown): void {
     noteThrown(error);
-    if (isAlikeOnAllNodes()) rewordMessage(error);
+    if (isAlikeOnAllNodes()) countSizeSteps(STEPS.character * rewordMessage(error));
     step(THROW_STEPS + steps);
     if (meter.countsSizes) countSizeSteps(errorSteps(error));
   },
