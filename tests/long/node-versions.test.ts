@@ -7,9 +7,9 @@ import { installedNode } from "../support/other-node.ts";
 
 const COMPARISON = ["--import", "./tools/typescript-sources.mjs", "lab/benchmarks/node-versions/main.ts"];
 
-/** Compares this Node with Node 24, which has another engine. Replicas of earlier releases may run on it. */
+/** Compares this Node with Node 22, which has another engine and another parser of URLs. */
 async function compare(signal: AbortSignal, ...options: string[]): Promise<[status: number, output: string]> {
-  const other = await installedNode("24");
+  const other = await installedNode("22");
   const cwd = fileURLToPath(new URL("../..", import.meta.url));
   const child = spawn(process.execPath, [...COMPARISON, "--short", ...options, other], { cwd, signal });
   const chunks: Buffer[] = [];
