@@ -61,7 +61,7 @@ test.runIf(process.platform === "linux")(
   "it keeps no other process; two signals at once, and a log on a full disk, do not keep it from a clean end",
   async () => {
     const { command, pid } = await start(openSync("/dev/full", "w"));
-    await until("the replica has no child", () => childrenOf(pid).length === 0);
+    expect(childrenOf(pid)).toEqual([]);
     process.kill(pid, "SIGTERM");
     process.kill(pid, "SIGTERM");
     expect((await command.end()).code).toBe(0);

@@ -145,6 +145,13 @@ test("a catch counts the value that V8 has copied into the message", () => {
   expect((twice - short) / (long - short)).toBeCloseTo(2, 0);
 });
 
+test("a loop that catches errors which quote a long text soon reaches its limit", () => {
+  const often = catchingOften("for (;;) try { Map.prototype.get.call(text); } catch {}", 1e7);
+  const before = process.cpuUsage();
+  expect(() => evaluate(9, [often])).toThrow("units of work");
+  expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
+});
+
 test("the time of a catch does not grow with a message that the service has set", () => {
   const often = catchingOften("error.message = at + text; throw error", 1e7);
   const before = process.cpuUsage();
