@@ -4,7 +4,10 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service, ServiceId } from "@destiny/core/service/interface/service";
-import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
+import type {
+  FunctionDescription,
+  ServiceDescription,
+} from "@destiny/core/service/interface/service-description";
 import { ANSWER_BYTES_MAX } from "@destiny/core/wire/clients/read-messages";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
@@ -43,16 +46,19 @@ export function withDescription<Options extends Pick<ReplicaOptions, "service" |
 function describedAsAtLevel8(service: Pick<Service, "id" | "describe">): Pick<Service, "id" | "describe"> {
   const reduce = ({ uploads: _, ...description }: ServiceDescription): ServiceDescription => ({
     ...description,
-    functions: description.functions.map((each) => ({
-      ...each,
-      ...(each.sealed && { sealed: each.sealed.map(({ forms: _f, recursions: _r, ...place }) => place) }),
-    })),
+    functions: description.functions.map(functionAsAtLevel8),
     ...(description.formerFunctions && {
       formerFunctions: description.formerFunctions.map(({ sealed: _s, ...each }) => each),
     }),
   });
   const { id, describe } = service;
   return { ...(id && { id }), ...(describe && { describe: () => reduce(describe.call(service)) }) };
+}
+
+function functionAsAtLevel8(described: FunctionDescription): FunctionDescription {
+  const { sealed, ...withoutPlaces } = described;
+  if (sealed === undefined || sealed.some(({ isOfArkType3 }) => isOfArkType3)) return withoutPlaces;
+  return { ...described, sealed: sealed.map(({ forms: _f, recursions: _r, ...place }) => place) };
 }
 
 /**
