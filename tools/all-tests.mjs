@@ -1,24 +1,25 @@
 // Runs every test of the repository in pieces, and continues where an earlier run has stopped.
 import { parseArgs } from "node:util";
-import { DURATIONS, partOf, readDurations, recordDurations } from "./all-tests/durations.mjs";
 import { Inputs, readCheckout } from "./all-tests/inputs.mjs";
 import { currentCommit, Journal } from "./all-tests/journal.mjs";
 import { allPieces } from "./all-tests/pieces.mjs";
+import { partOf, RECORDED_RUN, readRecordedRun, recordRun } from "./all-tests/recorded-run.mjs";
 import { runPieces } from "./all-tests/run-pieces.mjs";
 import { durationsOf, lineOf, summaryOf } from "./all-tests/summary.mjs";
 
-const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--part K/N] [--seeds N] [--missing] [--this-commit] [--status] [--durations] [--record] [--folder PATH]
+const USAGE = `npm run test:all -- [PATTERN...] [--jobs N] [--part K/N] [--seeds N] [--resume] [--missing] [--this-commit] [--status] [--durations] [--record] [--folder PATH]
 
 Runs the pieces that have not passed with their present inputs. Delete the folder to begin a new run, with new seeds.
   PATTERN        only the pieces whose names match these regular expressions, in this order
   --jobs         pieces at a time, 1 if absent
-  --part         only the K-th of N parts, which take about the same time by ${DURATIONS}
+  --part         only the K-th of N parts, which take about the same time by ${RECORDED_RUN}
   --seeds        at most this many seeds for each campaign; such pieces have names of their own
+  --resume       continue the run in ${RECORDED_RUN}: take its seeds, and its passes whose inputs are unchanged
   --missing      do not repeat the pieces that have failed
   --this-commit  disregard the outcomes of other commits
   --status       run nothing, and list the pieces
   --durations    run nothing, and list the test files, the slowest first
-  --record       run nothing, and write the durations of the pieces that have passed into ${DURATIONS}
+  --record       run nothing, and write the passes and their durations into ${RECORDED_RUN}
   --folder       where outcomes and logs are kept, test-results if absent`;
 
 const { values: flags, positionals: patterns } = parseArgs({
@@ -27,6 +28,7 @@ const { values: flags, positionals: patterns } = parseArgs({
     jobs: { type: "string", default: "1" },
     part: { type: "string", default: "1/1" },
     seeds: { type: "string" },
+    resume: { type: "boolean" },
     missing: { type: "boolean" },
     "this-commit": { type: "boolean" },
     status: { type: "boolean" },
@@ -54,17 +56,25 @@ function chosenOf(pieces) {
   });
   const [part, parts] = /^[1-9]\d*\/\d+$/.test(flags.part) ? flags.part.split("/").map(Number) : [];
   if (!(part <= parts)) refuse("--part takes a part and the number of parts, such as 2/4.");
-  return partOf(patterns.length === 0 ? pieces : [...new Set(matching)], readDurations(), part, parts);
+  return partOf(
+    patterns.length === 0 ? pieces : [...new Set(matching)],
+    readRecordedRun().passes,
+    part,
+    parts,
+  );
 }
 
 async function main() {
   checkCounts();
-  const journal = new Journal(flags.folder, currentCommit(), flags["this-commit"]);
+  const journal = new Journal(flags.folder, currentCommit(), {
+    onlyThisCommit: flags["this-commit"],
+    recorded: flags.resume ? readRecordedRun() : undefined,
+  });
   const pieces = await allPieces({ first: journal.firstSeed, max: flags.seeds });
   const inputs = new Inputs(readCheckout());
   const chosen = chosenOf(pieces).map((piece) => ({ ...piece, digest: inputs.digestOf(piece) }));
   const outcomes = () => chosen.map((piece) => journal.outcomeOf(piece));
-  if (flags.record) return recordDurations(pieces, journal.lastPasses());
+  if (flags.record) return recordRun(pieces, journal);
   if (flags.durations) return console.log(durationsOf(outcomes()));
 
   console.log(`The campaigns begin at seed ${journal.firstSeed} (DESTINY_FIRST_SEED).`);

@@ -13,8 +13,8 @@ const obstacles = [
   git("status", "--porcelain") !== "" && "the checkout has changes that are not committed",
   git("tag", "--list", `v${version}`) !== git("tag", "--list", `v${version}`, "--points-at", "HEAD") &&
     `the tag v${version} names another commit`,
-  !/^((--jobs[ =]\d+|--part[ =]\d+\/\d+)( |$))*$/.test(options.join(" ")) &&
-    "a release needs all tests and seeds, so only --jobs and --part may follow the tag",
+  !/^((--resume|--jobs[ =]\d+|--part[ =]\d+\/\d+)( |$))*$/.test(options.join(" ")) &&
+    "a release needs all tests and seeds, so only --resume, --jobs and --part may follow the tag",
 ].filter(Boolean);
 
 for (const obstacle of obstacles) console.error(`Not ready: ${obstacle}.`);

@@ -7,8 +7,8 @@ import { CURRENT } from "../support/releases/released-builds.ts";
 import { run } from "../support/shell.ts";
 
 const load = (name: string) => import(new URL(`../../tools/all-tests/${name}.mjs`, import.meta.url).href);
-const [{ Journal }, { runPieces }, { summaryOf }, { partOf }] = await Promise.all(
-  ["journal", "run-pieces", "summary", "durations"].map(load),
+const [{ Journal }, { runPieces }, { summaryOf }, { partOf, readRecordedRun, recordRun }] = await Promise.all(
+  ["journal", "run-pieces", "summary", "recorded-run"].map(load),
 );
 
 let folder: string;
@@ -66,6 +66,31 @@ test("a pass counts only for the same digest, and not after a failure with that 
   expect(statuses()).toEqual(["passed", "failed"]);
 });
 
+test("another checkout continues a recorded run, and repeats what has failed or changed", async () => {
+  const file = join(folder, "recorded.tsv");
+  const pieceWith = (name: string, line = "true", digest = "same") => ({ ...pieceOf(name, line), digest });
+  const pieces = ["kept", "changed", "failed", "failed later"].map((name) => pieceWith(name));
+  const resumeIn = (name: string) =>
+    new Journal(join(folder, name), name, { recorded: readRecordedRun(file) });
+  writeFileSync(file, "");
+  const first = resumeIn("first");
+  await runPieces([pieceWith("kept", "false"), ...pieces, pieceWith("failed", "false")], 1, first);
+  recordRun(pieces, first, file);
+  const second = resumeIn("second");
+  await runPieces([pieceWith("failed later", "false")], 1, second);
+  recordRun(pieces, second, file);
+
+  const third = resumeIn("third");
+  const outcomes = pieces
+    .with(1, pieceWith("changed", "true", "other"))
+    .map((piece) => third.outcomeOf(piece));
+  expect(third.firstSeed).toBe(first.firstSeed);
+  expect(outcomes.map(({ status }) => status)).toEqual(["passed", "missing", "missing", "missing"]);
+  expect(summaryOf(outcomes, 4, "third")).toContain(
+    "1 passed at first, with the same inputs\n  1 passed after a failed attempt",
+  );
+});
+
 test("--this-commit disregards a pass at another commit, although the inputs are the same", async () => {
   // This npm passes at once.
   writeFileSync(join(folder, "npm"), "#!/bin/sh\n", { mode: 0o755 });
@@ -82,9 +107,11 @@ test("--this-commit disregards a pass at another commit, although the inputs are
 });
 
 test("the parts of a run have every piece once, and about the same duration", () => {
-  const durations = new Map(Object.entries({ a: 10, b: 100, c: 20, d: 10 }));
+  const passes = Object.entries({ a: 10, b: 100, c: 20, d: 10 }).map(([name, seconds]) => ({
+    name,
+    seconds,
+  }));
   const pieces = [..."abcde"].map((name) => ({ name }));
-  const namesIn = (part: number) =>
-    partOf(pieces, durations, part, 2).map(({ name }: { name: string }) => name);
+  const namesIn = (part: number) => partOf(pieces, passes, part, 2).map(({ name }: { name: string }) => name);
   expect([namesIn(1), namesIn(2)]).toEqual([["b"], ["a", "c", "d", "e"]]);
 });

@@ -45,6 +45,10 @@ test("an edit to the manual repeats only those tests with processes that read do
   expect(repeatedAfter(["packages/cli/template/README.md"], pieces)).toEqual(pieces);
 });
 
+test("the record of a run repeats no piece", () => {
+  expect(repeatedAfter(["tests/recorded-run.tsv"], [...campaigns, withProcesses])).toEqual([]);
+});
+
 test.each([
   "packages/core/src/kernel/rules.ts",
   "lab/check/src/campaign/worker-main.ts",

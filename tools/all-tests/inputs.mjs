@@ -2,6 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
+import { RECORDED_RUN } from "./recorded-run.mjs";
 import { namedBy, referencesOf } from "./references.mjs";
 
 const MODULE = /\.(tsx?|[cm]?js)$/;
@@ -70,9 +71,12 @@ export class Inputs {
       /^(DESTINY_(?!TEST_SAMPLE$)|NODE_OPTIONS$)/.test(name),
     );
     const readsDocuments = this.#readsDocuments(piece.tests);
-    const matters = (file) => !piece.ignores?.(file) && (readsDocuments || !DOCUMENT.test(file));
+    const matters = (file) =>
+      file !== RECORDED_RUN && !piece.ignores?.(file) && (readsDocuments || !DOCUMENT.test(file));
+    // Another machine may have the same Node in another place.
+    const command = piece.command.map((word) => (word === process.execPath ? "node" : word));
     const facts = [
-      [piece.command, piece.bugs, process.version, process.arch, variables.sort()],
+      [command, piece.bugs, process.version, process.arch, variables.sort()],
       files === null && this.#committed.filter(([, file]) => matters(file)),
       (files ?? [...this.#files].filter(matters)).map((file) => [file, this.#hashes.get(file)]),
     ];

@@ -16,18 +16,20 @@ export class Journal {
   #file;
   #outcomes;
 
-  constructor(folder, commit, onlyThisCommit = false) {
+  /** `recorded` is a run of another checkout, which this one continues. */
+  constructor(folder, commit, { onlyThisCommit = false, recorded } = {}) {
     this.#folder = folder;
     this.#file = join(folder, "outcomes.jsonl");
     this.commit = commit;
     mkdirSync(join(folder, "logs"), { recursive: true });
     const seedFile = join(folder, "first-seed");
-    if (!existsSync(seedFile)) writeFileSync(seedFile, `${randomInt(1_000, 1_000_000) * 1_000}\n`);
+    if (recorded?.firstSeed !== undefined || !existsSync(seedFile))
+      writeFileSync(seedFile, `${recorded?.firstSeed ?? randomInt(1_000, 1_000_000) * 1_000}\n`);
     this.firstSeed = Number(readFileSync(seedFile, "utf8"));
     const lines = existsSync(this.#file) ? readFileSync(this.#file, "utf8").split("\n").filter(Boolean) : [];
-    this.#outcomes = lines
-      .map((line) => JSON.parse(line))
-      .filter((outcome) => !onlyThisCommit || outcome.commit === commit);
+    this.#outcomes = [...(recorded?.passes ?? []), ...lines.map((line) => JSON.parse(line))].filter(
+      (outcome) => !onlyThisCommit || outcome.commit === commit,
+    );
   }
 
   /** The last outcome of a piece with the same digest of its inputs. */
@@ -35,14 +37,16 @@ export class Journal {
     const attempts = this.#outcomes.filter((outcome) => outcome.name === name && outcome.digest === digest);
     const last = attempts.at(-1);
     if (last === undefined) return { name, status: "missing", files: [] };
-    const failures = attempts.filter(({ status }) => status === "failed").length;
-    return { ...last, failures };
+    const failed = attempts.filter(({ status }) => status === "failed").length;
+    const skipped = last.skipped ?? last.files.reduce((sum, file) => sum + file.skipped, 0);
+    // A recorded pass comes first, and has counted the failures before it.
+    return { ...last, skipped, failures: Math.max(failed, attempts[0].failures ?? 0) };
   }
 
-  /** The last pass of each piece, whatever its inputs were, by the piece's name. */
-  lastPasses() {
-    const passes = this.#outcomes.filter(({ status }) => status === "passed");
-    return new Map(passes.map((outcome) => [outcome.name, outcome]));
+  /** The last outcome of a piece, whatever its inputs were. */
+  lastOutcomeOf(name) {
+    const last = this.#outcomes.findLast((outcome) => outcome.name === name);
+    return last && this.outcomeOf(last);
   }
 
   /** The path for the log of a new attempt. */

@@ -3,9 +3,8 @@
 const sumOf = (items, field) => items.reduce((sum, item) => sum + (item[field] ?? 0), 0);
 
 /** One line for the outcome of a piece. */
-export function lineOf({ name, status, seconds, commit, log, files, failures }) {
+export function lineOf({ name, status, seconds, commit, log, skipped, failures }) {
   if (status === "missing") return `${"missing".padEnd(25)} ${name}`;
-  const skipped = sumOf(files, "skipped");
   const remarks = [
     skipped > 0 && `skipped tests: ${skipped}`,
     status === "failed" ? log : failures > 0 && `failed attempts: ${failures}`,
@@ -36,7 +35,7 @@ export function summaryOf(outcomes, piecesInAll, currentCommit) {
     return `  ${count} passed at ${commit}, ${commit === currentCommit ? "this checkout" : "with the same inputs"}`;
   });
   const repeated = passed.filter(({ failures }) => failures > 0).length;
-  const skipping = passed.filter(({ files }) => sumOf(files, "skipped") > 0).length;
+  const skipping = passed.filter(({ skipped }) => skipped > 0).length;
   const minutes = Math.round(sumOf(outcomes, "seconds") / 60);
   return [
     "",
