@@ -43,6 +43,11 @@ const rules = [
     line: (text) => /\brenameSync\b|\brename\(|^import .*\brename\b/.test(text),
   },
   {
+    says: "this import would slow every start: use system/network/http.ts",
+    files: /^(packages|lab)\/(?!testkit\/)[^/]+\/src\/.*(?<!\.test)\.ts$/,
+    line: (text) => /^import (?!type ).* from "node:http";/.test(text),
+  },
+  {
     says: "typed again, this would overwrite the only copy of a key: add --ignore-existing",
     files: /\.md$/,
     line: (text) => text.includes("--remove-source-files") && !text.includes("--ignore-existing"),

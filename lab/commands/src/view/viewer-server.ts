@@ -1,8 +1,9 @@
 import { once } from "node:events";
-import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { UsageError } from "@destiny/cli/output/failure";
 import { namesThisMachine } from "@destiny/cli/up/guard";
+import { http } from "@destiny/system/network/http";
 
 const CONNECTIONS_MAX = 64;
 const HEADERS = {
@@ -20,7 +21,7 @@ export interface ViewerServer {
 /** Serves the page at `/`, on loopback only. Port 0 is any free port. */
 export async function serveViewer(page: string, port: number): Promise<ViewerServer> {
   const body = Buffer.from(page);
-  const server = createServer((request, response) => answer(request, response, body));
+  const server = http.createServer((request, response) => answer(request, response, body));
   server.maxConnections = CONNECTIONS_MAX;
   server.listen(port, "127.0.0.1");
   await once(server, "listening").catch(({ code }: NodeJS.ErrnoException) => {

@@ -1,10 +1,11 @@
 import { once } from "node:events";
-import { request as httpRequest, type IncomingMessage, type ServerResponse } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { HEARTBEAT_MILLIS } from "@destiny/gateway/backend/event-streams";
 import { CrossOrigin } from "@destiny/gateway/http/cross-origin";
 import { HttpError } from "@destiny/gateway/http/http-error";
 import { OPERATOR_HEADER, readOperatorAccess } from "@destiny/node/data/operator-secret";
+import { http } from "@destiny/system/network/http";
 
 /** The paths through which the page uses a user's service. */
 const SERVICE_PATH = /^\/(call|call\/[^?]+|events(\?.*)?|openapi\.json)$/;
@@ -37,7 +38,7 @@ export async function forward(
   const passed = PASSED_HEADERS.filter((name) => name in request.headers);
   const headers = Object.fromEntries(passed.map((name) => [name, request.headers[name]]));
   if (folder !== undefined) headers[OPERATOR_HEADER] = secretIn(folder);
-  const sent = httpRequest(gateway, { method: request.method, path: request.url, headers, agent: false });
+  const sent = http.request(gateway, { method: request.method, path: request.url, headers, agent: false });
   sent.on("error", () => undefined);
   response.once("close", () => sent.destroy());
   if (request.method === "GET") sent.setTimeout(SILENCE_MILLIS, () => sent.destroy());

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
@@ -14,6 +14,7 @@ import { describeSurvival } from "@destiny/node/genesis/survival";
 import type { LiveReport, ProcessReport } from "@destiny/node/live/live-report";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import type { Placement } from "@destiny/operator/local/placement";
+import { http } from "@destiny/system/network/http";
 import { regionsOf } from "../wan/regions.ts";
 import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
@@ -62,7 +63,10 @@ export class PageServer {
     this.#changes = new MemberChanges(cluster);
     this.#gateways = new Gateways(cluster.genesis);
     const timeouts = { requestTimeout: REQUEST_TIMEOUT_MILLIS, headersTimeout: REQUEST_TIMEOUT_MILLIS };
-    this.#server = createServer(timeouts, (request, response) => void this.#onRequest(request, response));
+    this.#server = http.createServer(
+      timeouts,
+      (request, response) => void this.#onRequest(request, response),
+    );
     this.#server.maxConnections = CONNECTIONS_MAX;
   }
 

@@ -1,4 +1,5 @@
-import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
+import type { IncomingMessage, RequestListener, Server } from "node:http";
+import { http } from "@destiny/system/network/http";
 import { HttpError } from "./http-error.ts";
 import { HEADER_ADVICE, HEADER_BYTES_MAX } from "./refuse-connection.ts";
 import { isDownload } from "./target.ts";
@@ -31,7 +32,7 @@ export function createHttpServer(
     keepAliveTimeout: IDLE_TIMEOUT_MILLIS,
     connectionsCheckingInterval: Math.min(TIMEOUT_CHECK_INTERVAL_MILLIS, requestTimeoutMillis),
   };
-  return createServer(options, onRequest);
+  return http.createServer(options, onRequest);
 }
 
 /** Throws an {@link HttpError} if a request that is no download has used the higher limit of downloads. */

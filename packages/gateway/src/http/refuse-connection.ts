@@ -1,5 +1,5 @@
-import { STATUS_CODES } from "node:http";
 import type { Duplex } from "node:stream";
+import { http } from "@destiny/system/network/http";
 import { type Answer, jsonText } from "./answer.ts";
 import type { GatewayErrorCode } from "./error-codes.ts";
 
@@ -56,7 +56,7 @@ export function refuseSurplus(socket: Duplex, limit: string): void {
 
 /** Answers the handshake of a WebSocket with a route's error. */
 export function refuseUpgrade(socket: Duplex, { status, body }: Answer): void {
-  endWith(socket, `${status} ${STATUS_CODES[status]}`, Buffer.from(body).toString());
+  endWith(socket, `${status} ${http.STATUS_CODES[status]}`, Buffer.from(body).toString());
 }
 
 function refuse(socket: Duplex, [status, code, message]: Refusal): void {

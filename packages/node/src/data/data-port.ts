@@ -2,12 +2,13 @@
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
-import { createServer, request as httpRequest, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { json, text } from "node:stream/consumers";
 import { errorText } from "@destiny/core/kernel/thrown";
 import type { HostLog } from "@destiny/system/host-log";
+import { http } from "@destiny/system/network/http";
 import { z } from "zod";
 import { FILES } from "../configuration/replica-files.ts";
 import { DATA_LIMITS, DATA_VIEWS, type DataQuestion, type DataReport } from "./data-report.ts";
@@ -47,7 +48,7 @@ export async function openDataPort(
   secret: string = drawOperatorSecret(),
 ): Promise<() => Promise<void>> {
   const file = join(directory, FILES.dataAccess);
-  const server = createServer({ requestTimeout: TIMEOUT_MILLIS }, async (request, response) => {
+  const server = http.createServer({ requestTimeout: TIMEOUT_MILLIS }, async (request, response) => {
     const left = new AbortController();
     response.once("close", () => left.abort());
     const readAndWait = async (question: DataQuestion): Promise<DataReport | null> => {
@@ -124,7 +125,7 @@ async function ask(directory: string, question: string | Uint8Array): Promise<Da
   const { port, secret } = readOperatorAccess(directory);
   const silence = new AbortController();
   const options = { method: "POST", agent: false, timeout: TIMEOUT_MILLIS, signal: silence.signal };
-  const sent = httpRequest({ ...options, host: HOST, port, headers: { authorization: secret } });
+  const sent = http.request({ ...options, host: HOST, port, headers: { authorization: secret } });
   sent.on("timeout", () => silence.abort());
   sent.on("error", () => undefined).end(question);
   const [response] = (await once(sent, "response")) as [IncomingMessage];

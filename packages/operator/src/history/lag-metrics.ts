@@ -1,7 +1,7 @@
-import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import type { HostPort } from "@destiny/node/genesis/genesis";
+import { http } from "@destiny/system/network/http";
 import { listen } from "@destiny/system/network/listen";
 import { Gauge, Registry } from "prom-client";
 
@@ -22,7 +22,7 @@ interface Feed {
 export class LagMetrics {
   readonly #part: string;
   readonly #registry = new Registry();
-  readonly #server = createServer(({ url }, response) => {
+  readonly #server = http.createServer(({ url }, response) => {
     if (url?.split("?")[0] !== "/metrics") return void response.writeHead(404).end();
     response.setHeader("content-type", this.#registry.contentType);
     void this.#registry.metrics().then((text) => response.end(text));

@@ -1,5 +1,6 @@
-import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import type { IncomingHttpHeaders } from "node:http2";
+import { http } from "@destiny/system/network/http";
 import type protobuf from "protobufjs";
 import type { AddressShares } from "../../http/address-shares.ts";
 import { HttpError } from "../../http/http-error.ts";
@@ -204,7 +205,7 @@ export class JsonCall implements Call {
     const status = HTTP_STATUS[code] ?? 500;
     if (!this.isOver) this.status = code;
     if (this.isStreaming && !this.#isMidway) {
-      const statuses = `"grpc_code":${code},"http_code":${status},"http_status":"${STATUS_CODES[status]}"`;
+      const statuses = `"grpc_code":${code},"http_code":${status},"http_status":"${http.STATUS_CODES[status]}"`;
       this.finish(status, `{"error":{${statuses},"message":${JSON.stringify(message)}}}\n`);
     } else if (!this.#response.headersSent) this.finish(status, errorBodyOf(code, message));
     // A client must not take a part of a long response for the whole.

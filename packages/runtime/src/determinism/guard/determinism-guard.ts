@@ -50,6 +50,8 @@ const restorers: (() => void)[] = [];
 export function installDeterminismGuard(): void {
   if (isInstalled) return;
   isInstalled = true;
+  // Node loads the classes of `fetch` at their first use. That reads variables and needs built-ins that are not frozen.
+  void globalThis.Headers;
   guardResources(assign);
   guardBuiltIns("process");
 }
