@@ -42,14 +42,14 @@ import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard
 import { runGuarded } from "@destiny/runtime/determinism/guard/guarded-invocation";
 import { setFunctionObserver } from "@destiny/runtime/determinism/output/function-observer";
 import { installPortableBuiltIns } from "@destiny/runtime/determinism/portable/portable-built-ins";
-import { inScope, setPortable } from "@destiny/runtime/program/command-scope";
+import { inScope, isPortableScope, setPortable } from "@destiny/runtime/program/command-scope";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
 import { CallUpgrade } from "@destiny/runtime/rule-sets/conversions/call-upgrade";
 import { DataCheck } from "@destiny/runtime/rule-sets/conversions/data-check";
 import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/rule-sets/conversions/preparer";
 import { warningsOfSealed } from "@destiny/runtime/rule-sets/conversions/sealed-changes";
 import { ENTERED, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
-import { hostingOf, takesUnfitData } from "@destiny/runtime/rule-sets/placement";
+import { hostingOf, takesUnfitData, testedFunctionInFile } from "@destiny/runtime/rule-sets/placement";
 import { DroppedReferences } from "./dropped-references.ts";
 import { EARLIER_OPTIONS } from "./earlier-rules.ts";
 import { TestedVersion } from "./tested-version.ts";
@@ -310,7 +310,8 @@ export class TestReplica {
   /** Runs code of the service under the guard. Undoes changes to the built-ins, and then throws. */
   #guarded<Result>(run: () => Result): Result {
     return withDeterminismGuard(() => {
-      const removePortableBuiltIns = installPortableBuiltIns();
+      const standIn = this.#realm ? undefined : testedFunctionInFile;
+      const removePortableBuiltIns = installPortableBuiltIns(isPortableScope, standIn);
       const wasPortable = setPortable(true);
       const { rules, allow = [] } = this.#service;
       const options = { rules, allow, ...EARLIER_OPTIONS };

@@ -8,9 +8,10 @@ import {
   installPortableBuiltIns,
   installPortableMethods,
 } from "../determinism/portable/portable-built-ins.ts";
+import { isPortableScope } from "../program/command-scope.ts";
 import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
 import type { ModuleSource, Placed } from "../rule-sets/current/hosting.ts";
-import { hostingOf, loadInRealm } from "../rule-sets/placement.ts";
+import { hostingOf, loadInRealm, testedFunction } from "../rule-sets/placement.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
 let hasPortableMethods = false;
@@ -49,7 +50,7 @@ export function shareBuiltIns(): void {
   hardening = "done";
   hideProcessData();
   const replaced = listBuiltIns();
-  installPortableBuiltIns();
+  installPortableBuiltIns(isPortableScope, testedFunction);
   freezeBuiltIns(new Set([...replaced, ...listBuiltIns()]));
 }
 

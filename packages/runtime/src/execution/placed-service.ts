@@ -14,7 +14,7 @@ import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../program/program.ts";
 import { withEarlier } from "../realm/realm-program.ts";
 import { NEW_VERSION } from "../rule-sets/current/hosting.ts";
-import { ChangedFileError, hostingOf, placeOf, sourceOf } from "../rule-sets/placement.ts";
+import { ChangedFileError, hostingOf, placeOf, placeOutside, sourceOf } from "../rule-sets/placement.ts";
 import { shareBuiltIns, shareMethods, useFeatureLevel } from "./guard-process.ts";
 import { requireStack } from "./stack-check.ts";
 
@@ -46,6 +46,7 @@ export function createPlaced(
     return new placed.Service(placed);
   }
   if (placed !== undefined) warnOfPlace(placed, epoch, log);
+  placeOutside(version, parametersOf(epoch));
   shareBuiltIns();
   return newestOf(version);
 }
@@ -118,6 +119,7 @@ export function evaluatedAnew(
 ): { readonly line: readonly ServiceVersion[]; readonly converters?: Converters } {
   const placed = passed.slice(1).map((version) => placeOf(version, parametersOf(next)));
   if (!placed.every((each) => typeof each === "object")) {
+    for (const version of passed) placeOutside(version, parametersOf(next));
     shareBuiltIns();
     return { line: passed };
   }

@@ -15,6 +15,8 @@ export interface Loading {
   readonly variables: NodeJS.ProcessEnv;
   /** The services that the modules have defined. */
   readonly defined: ServiceId[];
+  /** Whether the caller of `getter` is to find a built-in missing. */
+  readonly hides?: ((owner: object, name: string, getter: () => unknown) => boolean) | undefined;
   /** The first action that cannot be repeated. It counts even if a module catches the error. */
   refusal?: Error;
   /** What the program has passed to `serve`. */

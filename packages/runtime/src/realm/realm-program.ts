@@ -74,6 +74,7 @@ export class RealmProgram {
   readonly #readings = new Map<string, unknown>();
   readonly #lines = new Map<string, Evaluation["line"] | string>();
   #realm: Realm | undefined;
+  protected hides: Loading["hides"];
 
   /** Throws if a module cannot be compiled. A test names the `wanted` service. */
   constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
@@ -182,7 +183,13 @@ export class RealmProgram {
   #evaluateIn(realm: Realm, rules: LoadingRules, { modules, graph }: Selection): Loaded {
     const instances = new ModuleInstances(graph, realm, rules);
     const variables = this.variablesUnder(rules);
-    const loading: Loading = { ...rules, variables, readings: this.#readings, defined: [] };
+    const loading: Loading = {
+      ...rules,
+      variables,
+      readings: this.#readings,
+      hides: this.hides,
+      defined: [],
+    };
     const { globalsOf = -1 } = rules;
     const globals = globalsOf >= 0 && splitProgram(modules).previous ? new VersionGlobals(realm) : undefined;
     const load = (): unknown => {

@@ -16,10 +16,12 @@ import {
   LEVELLED_HOSTING,
   loadEarlier,
   mayBeReleased,
+  prepareOutside,
   untaggedUpgradeOf,
 } from "./released/hosting.ts";
 
 // biome-ignore lint/performance/noBarrelFile: this file is the only way into `released`.
+export { testedFunction, testedFunctionInFile } from "./released/feature-tests.ts";
 export {
   changesRules,
   fitsEverywhere,
@@ -109,6 +111,13 @@ export function withModules(version: ServiceVersion, modules: readonly ProgramMo
 /** The modules from which this process has loaded a version; undefined if no file has given it. */
 export function sourceOf(version: ServiceVersion): ModuleSource | undefined {
   return sources.get(version);
+}
+
+/** To be called before a version that the process has loaded runs outside the realm. */
+export function placeOutside(version: Program, levels: ServiceLevels): void {
+  if (isInstance(version)) return;
+  const source = sources.get(version);
+  if (source !== undefined && !isCurrent(version)) prepareOutside(source, version, levels);
 }
 
 /** As `Hosting.place`, for a version that the process has loaded. Undefined also if no file has given the version. */

@@ -21,6 +21,7 @@ import {
   type ModuleSource,
   NEW_VERSION,
 } from "../current/hosting.ts";
+import { noteTestedCalls } from "./feature-tests.ts";
 import { guardBy } from "./guard-rules.ts";
 import { nodeEnvWarner } from "./other-node-env.ts";
 import type * as InRealm from "./realm/earlier-places.ts";
@@ -101,6 +102,13 @@ class UntaggedUpgrade extends CallUpgrade {
 /** Whether a version that does not need the realm will be there on every machine. */
 export const fitsEverywhere: typeof InRealm.fitsEverywhere = (source, version, serviceLevel) =>
   flawOfAllowed(version) === undefined && loaded().fitsEverywhere(source, version, serviceLevel);
+
+/** Lets the modules of a version outside the realm call the newer built-ins for which they test. */
+export function prepareOutside(source: ModuleSource, version: ServiceVersion, levels: ServiceLevels): void {
+  if (!rulesInForce(levels, version.rules).portableBuiltIns) return;
+  const modules = resultOrCause(source);
+  if (typeof modules !== "string") noteTestedCalls(modules);
+}
 
 /** Whether a version stays outside the realm until `destiny upgrade --enter-realm`. */
 export function isBeforeRealm(version: Program, serviceLevel?: number): boolean {

@@ -19,6 +19,7 @@ import {
   strictRulesOf,
 } from "../../current/hosting.ts";
 import { EarlierService } from "./earlier-service.ts";
+import { FailingTests } from "./failing-tests.ts";
 import { UnlistedRealm } from "./unlisted-realm.ts";
 
 /** How modules load under rules without `strictLoading`, and before their rules are known. */
@@ -34,9 +35,13 @@ export class UnlistedProgram extends RealmProgram {
   /** Throws, with the cause, for a program that cannot run in that realm. */
   constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
     super(modules, wanted);
-    const trial = new UnlistedRealm(true);
-    this.tryIn(trial, LENIENT);
-    this.hasMachineModule = trial.hasMachineModule;
+    const tests = new FailingTests(modules);
+    this.hides = tests.hides;
+    this.hasMachineModule = tests.settle(() => {
+      const trial = new UnlistedRealm(true);
+      this.tryIn(trial, LENIENT);
+      return trial.hasMachineModule;
+    });
   }
 
   override get realm(): Realm {

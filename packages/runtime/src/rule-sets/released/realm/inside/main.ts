@@ -1,8 +1,12 @@
 // biome-ignore-all lint/performance: the script exports all that an `UnlistedRealm` calls.
 
-import { freezeBuiltIns } from "../../../../determinism/built-ins/freeze-built-ins.ts";
-import { installPortableBuiltIns } from "../../../../determinism/portable/portable-built-ins.ts";
+import { freezeBuiltIns, shadowableAccessor } from "../../../../determinism/built-ins/freeze-built-ins.ts";
+import {
+  ABSENT_MEMBERS,
+  installPortableBuiltIns,
+} from "../../../../determinism/portable/portable-built-ins.ts";
 import { acceptInstances, prepareBuiltIns } from "../../../../realm/inside/built-ins.ts";
+import { currentLoading } from "../../../../realm/loading.ts";
 
 export * from "../../../../realm/inside/packages.ts";
 
@@ -18,7 +22,21 @@ export function prepareRealm(outer: Global, isTrial: boolean): () => void {
     }
     return classes;
   }
-  return prepareBuiltIns(outer, isTrial, { hideMachine: installPortableBuiltIns, nodeGlobals });
+  return prepareBuiltIns(outer, isTrial, { hideMachine, nodeGlobals });
+}
+
+function hideMachine(): void {
+  installPortableBuiltIns();
+  // Node 20 also lacks this class. Calls find it, and cannot use it.
+  for (const [owner, name] of [...ABSENT_MEMBERS, [Intl, "DurationFormat"] as const]) {
+    const before = Object.getOwnPropertyDescriptor(owner, name);
+    function get(this: unknown): unknown {
+      if (currentLoading()?.hides?.(owner, name, get)) return undefined;
+      return before?.get === undefined ? before?.value : before.get.call(this);
+    }
+    // A polyfill thus fails in the trial too, however it is installed.
+    Object.defineProperty(owner, name, { ...shadowableAccessor(owner, name, get), configurable: false });
+  }
 }
 
 /** After a failed match, `RegExp.$1` would show what an earlier call has matched, perhaps at this replica alone. */

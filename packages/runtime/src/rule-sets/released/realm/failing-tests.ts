@@ -1,0 +1,47 @@
+import { callersOf } from "../../../determinism/guard/call-sites.ts";
+import { sourceOf } from "../../../loading/import-copy.ts";
+import type { ProgramModule } from "../../../loading/program-trace.ts";
+import { pathOf, testsFor } from "../feature-tests.ts";
+
+/** `Reflect.get` and the like have frames without a file. */
+const FRAMES = 3;
+
+/** Lets a loading module's tests for newer built-ins fail, so that it chooses the code that it has chosen on Node 20. */
+export class FailingTests {
+  readonly #modules: readonly ProgramModule[];
+  /** By `name path`. Each checkpoint asks again. */
+  readonly #isHidden = new Map<string, boolean>();
+  #lastHidden: string | undefined;
+
+  constructor(modules: readonly ProgramModule[]) {
+    this.#modules = modules;
+  }
+
+  /** As `Loading.hides`. */
+  readonly hides = (owner: object, name: string, getter: () => unknown): boolean => {
+    const path = pathOf(callersOf(getter, FRAMES)?.find((frame) => frame.getFileName()));
+    const key = `${name} ${path}`;
+    const isHidden =
+      this.#isHidden.get(key) ??
+      this.#modules.some((each) => each.path === path && testsFor(sourceOf(each), owner, name));
+    this.#isHidden.set(key, isHidden);
+    if (isHidden) this.#lastHidden = key;
+    return isHidden;
+  };
+
+  /**
+   * Repeats a trial that throws, each time with one more test that succeeds: the last before the error. Its module
+   * may demand the built-in, or install a polyfill, which the realm refuses.
+   */
+  settle<Result>(trial: () => Result): Result {
+    for (;;) {
+      this.#lastHidden = undefined;
+      try {
+        return trial();
+      } catch (error) {
+        if (this.#lastHidden === undefined) throw error;
+        this.#isHidden.set(this.#lastHidden, false);
+      }
+    }
+  }
+}
