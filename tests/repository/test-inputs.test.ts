@@ -41,7 +41,8 @@ test("an edit to the manual repeats only those tests with processes that read do
     command: [name],
     tests: [`tests/${name}.test.ts`],
   }));
-  expect(repeatedAfter(["docs/services.md", "README.md"], pieces)).toEqual(pieces.slice(0, readers.length));
+  const documents = ["docs/services.md", "README.md", "lab/benchmarks/results/peers.json"];
+  expect(repeatedAfter(documents, pieces)).toEqual(pieces.slice(0, readers.length));
   expect(repeatedAfter(["packages/cli/template/README.md"], pieces)).toEqual(pieces);
 });
 

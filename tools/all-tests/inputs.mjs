@@ -16,8 +16,8 @@ const COMMON = [
 ];
 const isCommon = (file) => !/\.(md|test\.ts)$/.test(file) && COMMON.some((pattern) => pattern.test(file));
 
-/** The manual and the other pages. The project's template has a README, which is data of the product. */
-const DOCUMENT = /^docs\/|^(?!packages\/cli\/template\/).*\.md$/;
+/** The pages, and the measurements in them. The project's template has a README, which is data of the product. */
+const DOCUMENT = /^(docs|lab\/benchmarks\/results)\/|^(?!packages\/cli\/template\/).*\.md$/;
 const COMMENT = /^\s*(\/\/|\/?\*).*/gm;
 /** Code that names a document, or that takes all files of the repository. */
 const USES_DOCUMENTS = /\.md\b|\bdocs\b|"(pack|clone|ls-files)"/;
