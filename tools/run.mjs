@@ -17,6 +17,13 @@ async function run(...args) {
   if (status !== 0) process.exit(status ?? 1);
 }
 
+// As in the "engines" of package.json. An older Node would build first, and then meet syntax that it does not know.
+if (Number.parseInt(process.versions.node, 10) < 26) {
+  process.stderr.write(
+    `destiny: Node ${process.versions.node} lacks what is needed: install Node 26 or newer\n`,
+  );
+  process.exit(2);
+}
 if (!existsSync(compiler)) {
   process.stderr.write("destiny: install what it needs first: npm ci\n");
   process.exit(2);

@@ -183,12 +183,14 @@ test.runIf(isSampled(1))("up names a port that is taken, and cites no log in a d
 });
 
 test.each([
-  ["20.20.2", 2],
-  ["25.9.0", 2],
-  ["26.0.0", 0],
-  ["28.0.0", 0],
-])("on Node %s, which may lack what is needed, the command ends with status %i", async (version, status) => {
-  const entry = fileURLToPath(new URL("../../packages/cli/bin/destiny.mjs", import.meta.url));
+  ["20.20.2", "packages/cli/bin/destiny.mjs", 2],
+  ["25.9.0", "packages/cli/bin/destiny.mjs", 2],
+  ["26.0.0", "packages/cli/bin/destiny.mjs", 0],
+  ["28.0.0", "packages/cli/bin/destiny.mjs", 0],
+  ["24.16.0", "packages/destiny/dist/typescript.js", 2],
+  ["24.16.0", "tools/run.mjs", 2],
+])("on Node %s, which may lack what is needed, %s ends with status %i", async (version, path, status) => {
+  const entry = fileURLToPath(new URL(`../../${path}`, import.meta.url));
   const pretend = `Object.defineProperty(process, "versions", { value: { ...process.versions, node: "${version}" } })`;
   const node = ["--import", `data:text/javascript,${encodeURIComponent(pretend)}`, entry, "--version"];
   const { status: code, stderr } = spawnSync(process.execPath, node, { encoding: "utf8" });

@@ -5,6 +5,7 @@ import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { callersOf } from "../../determinism/guard/call-sites.ts";
 import { ABSENT_MEMBERS, type StandIn } from "../../determinism/portable/portable-built-ins.ts";
+import { withoutLiterals } from "../../instrumentation/syntax.ts";
 import { sourceOf } from "../../loading/import-copy.ts";
 import type { ProgramModule } from "../../loading/program-trace.ts";
 import { inScope } from "../../program/command-scope.ts";
@@ -22,12 +23,19 @@ function spellingOf(owner: object, name: string): string {
   return String.raw`\b${ownerName}\??\.${name}\b`;
 }
 
-/** Whether a module's text asks if a built-in exists. No trap can tell such a read from one that keeps the built-in. */
+/** Whether a module's code asks if a built-in exists. No trap can tell such a read from one that keeps the built-in. */
 export function testsFor(text: string, owner: object, name: string): boolean {
   if (!text.includes(name)) return false;
   const member = spellingOf(owner, name);
   const operand = String.raw`(?:\btypeof\b|!|&&|\b(?:if|Boolean)\s*\()${RECEIVER}${member}(?![.(])`;
-  return new RegExp(String.raw`${operand}|${member}${CONDITION}|["']${name}["']\s*in\b`).test(text);
+  const test = new RegExp(String.raw`${operand}|${member}${CONDITION}|["']${name}["']\s*in\b`);
+  return test.test(text) && test.test(withoutLiterals(text, name));
+}
+
+/** Whether code reads a global as in `globalThis.Temporal`, which unlike the plain name allows it to be missing. */
+export function readsAsMember(text: string, name: string): boolean {
+  const member = new RegExp(String.raw`\.${name}\b|\[["']${name}["']\]`);
+  return member.test(text) && member.test(withoutLiterals(text, name));
 }
 
 /** The path of the module in which a frame lies. */

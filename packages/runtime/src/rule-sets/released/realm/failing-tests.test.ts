@@ -12,6 +12,8 @@ test.each([
   ["const escape = RegExp.escape;", false],
   ["if (!RegExp.escape(text)) {}", false],
   ["const escape = options.escape || RegExp.escape;", false],
+  ["/** @type {typeof RegExp.escape} */ const escape = RegExp.escape;", false],
+  ['const escape = RegExp.escape; const hint = "Careful! RegExp.escape" + `if (RegExp.escape)`;', false],
 ])("whether %s is a test: %s", (text, isTest) => expect(testsFor(text, RegExp, "escape")).toBe(isTest));
 
 test.each([
@@ -26,4 +28,18 @@ test.each([
     { path: "/app/other.cjs", content: other, exports: [], imports: {} },
   ]);
   expect(program.evaluate(LENIENT).line[0]?.name).toBe("undefined".repeat(3));
+});
+
+test.each([
+  ["a package", "other", "globalThis.Temporal", "undefined"],
+  ["a package", "other", "Temporal", "object"],
+  ["an own module", "./other.cjs", "globalThis.Temporal", "object"],
+])("in the realm %s (%s) that keeps %s finds: %s", (_, name, read, found) => {
+  const content = `const { kept } = require("${name}");
+    module.exports = require("destiny").defineService({ name: typeof kept, initial: () => ({}), commands: {} });`;
+  const program = new UnlistedProgram([
+    { path: "/app/service.cjs", content, exports: [], imports: { [`require ${name}`]: "/app/other.cjs" } },
+    { path: "/app/other.cjs", content: `exports.kept = ${read};`, exports: [], imports: {} },
+  ]);
+  expect(program.evaluate(LENIENT).line[0]?.name).toBe(found);
 });

@@ -1,7 +1,7 @@
-import { callersOf } from "../../../determinism/guard/call-sites.ts";
+import { callersOf, OWN_FILE } from "../../../determinism/guard/call-sites.ts";
 import { sourceOf } from "../../../loading/import-copy.ts";
 import type { ProgramModule } from "../../../loading/program-trace.ts";
-import { pathOf, testsFor } from "../feature-tests.ts";
+import { pathOf, readsAsMember, testsFor } from "../feature-tests.ts";
 
 /** `Reflect.get` and the like have frames without a file. */
 const FRAMES = 3;
@@ -21,9 +21,7 @@ export class FailingTests {
   readonly hides = (owner: object, name: string, getter: () => unknown): boolean => {
     const path = pathOf(callersOf(getter, FRAMES)?.find((frame) => frame.getFileName()));
     const key = `${name} ${path}`;
-    const isHidden =
-      this.#isHidden.get(key) ??
-      this.#modules.some((each) => each.path === path && testsFor(sourceOf(each), owner, name));
+    const isHidden = this.#isHidden.get(key) ?? this.#hasTest(path, owner, name);
     this.#isHidden.set(key, isHidden);
     if (isHidden) this.#lastHidden = key;
     return isHidden;
@@ -43,5 +41,14 @@ export class FailingTests {
         this.#isHidden.set(this.#lastHidden, false);
       }
     }
+  }
+
+  #hasTest(path: string, owner: object, name: string): boolean {
+    const module = this.#modules.find((each) => each.path === path);
+    if (module === undefined) return false;
+    const text = sourceOf(module);
+    // A package may keep such a global in a variable, and test that variable in another module.
+    const isGlobalOfPackage = Object.hasOwn(owner, "globalThis") && !OWN_FILE.test(path);
+    return testsFor(text, owner, name) || (isGlobalOfPackage && readsAsMember(text, name));
   }
 }
