@@ -5,6 +5,22 @@ import { canRunInside, runInside } from "./inside-command.ts";
 
 const ENTRY = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
 
+const PORTS_PER_MACHINE = 100;
+let machines = 0;
+
+/**
+ * The ports that `destiny keys` has chosen look free until the machine starts. So each such command searches in
+ * another part of the test's range.
+ */
+function nextPartOf(range: string): string {
+  const [first = 0, last = 0] = range.split("-").map(Number);
+  const parts = Math.floor((last - first + 1) / PORTS_PER_MACHINE);
+  if (parts === 0) return range;
+  machines += 1;
+  const start = first + (machines % parts) * PORTS_PER_MACHINE;
+  return `${start}-${start + PORTS_PER_MACHINE - 1}`;
+}
+
 /** What a run of the command line said, and how it ended. */
 export interface Ran {
   readonly code: number | null;
@@ -27,6 +43,8 @@ export class Command {
     filesMax?: number,
   ) {
     const { DESTINY_DIR: _, DESTINY_CONNECT: __, ...env } = process.env;
+    const range = env["DESTINY_PORT_RANGE"];
+    if (args[0] === "keys" && range !== undefined) env["DESTINY_PORT_RANGE"] = nextPartOf(range);
     const shell = filesMax === undefined ? [] : ["sh", "-c", `ulimit -n ${filesMax} && exec "$@"`, "sh"];
     const [program = "", ...rest] = [...shell, process.execPath, ...nodeOptions, ENTRY, ...args];
     this.child = spawn(program, rest, {
