@@ -16,10 +16,13 @@ export class TestRunner {
 
   /** Runs the tests of a file whose names contain one of these texts. Throws if the run does not end. */
   run(edits: readonly Edit[], file: string, names: readonly string[]): Promise<TestRun> {
-    const pattern = names.map((name) => name.replaceAll(/[.*+?^${}()|[\]\\]/g, "\\$&")).join("|");
+    // Vitest writes " > " between the names of a suite and of its test.
+    const patternOf = (name: string): string => name.split(" ").map(RegExp.escape).join("(?: >)? ");
+    const pattern = names.map(patternOf).join("|");
     return withPatch(edits, async (env) => {
       const run = await this.#ask({ file, pattern, env });
-      if (run.tests.length === 0) throw new Error(`no test of ${file} ran: ${run.errors[0] ?? pattern}`);
+      if (run.tests.length === 0)
+        throw new Error(`no test of ${file} ran: ${run.errors[0] ?? names.join(", ")}`);
       return run;
     });
   }

@@ -70,7 +70,7 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     file: `${FOLDER}/dispel.ts`,
     find: "propose in it any more.\n    this.#next = Math.max(this.#next, seq + 1);",
     replace: "propose in it any more.",
-    test: ["lab/testkit/src/complete/complete.test.ts", "'dispel': whichever replica is down"],
+    test: ["lab/testkit/src/complete/complete.test.ts", "dispel: whichever replica is down"],
   },
   "dispel-same-value": {
     title: "takes 0 into the next round whenever both values are supported",
