@@ -62,7 +62,8 @@ function powersOf(harness: Harness, { replica: self, seed }: Decision & { kind: 
       world.engine.after(delay, () => {
         // Elsewhere the object may mean something else: receivers note what they read in it.
         const content = copied(instance, message);
-        if (host.alive && content !== null) world.network.send({ from: self, to, instance, content });
+        if (host.alive && content !== null)
+          world.networkBetween(self, to).send({ from: self, to, instance, content });
       });
     },
     resigned: (instance, message) => resigned(harness, self, { instance, message }),

@@ -31,6 +31,16 @@ test("a former member's vote is ignored also if it was sent while its receiver w
   expect(playSeed(subject, 288_570_000).finding).toBeNull();
 });
 
+test("the model takes the readings of a round that trims after a raise for no client's requests", () => {
+  const subject = subjectOf({ protocol: "destiny", n: 4, slow: 0, changes: true, connections: true });
+  expect(playSeed(subject, 560_399_071).finding).toBeNull();
+});
+
+test("what a Byzantine replica sends late to a guest reaches no client", () => {
+  const subject = subjectOf({ protocol: "dqpbft", n: 4, slow: 0, changes: true, connections: true });
+  expect(playSeed(subject, 560_399_051).finding).toBeNull();
+});
+
 test("S14 counts records above the requested watermark, which may wait for the disk after a pause", () => {
   expect(playSeed(subjectOf({ protocol: "mirbft", n: 5, slow: 0 }), 136).finding).toBeNull();
 });

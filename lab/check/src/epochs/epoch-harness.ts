@@ -141,11 +141,15 @@ export class EpochHarness extends Harness {
     return (this.#cluster.boots.get(this.#nameOf(self)) ?? FIRST_BOOT) - FIRST_BOOT;
   }
 
+  /** Changes need the host keys. With them, replicas also read their clocks, such as to trim after a raise. */
+  override get clockKeys(): readonly Digest[] {
+    return this.allHostKeys;
+  }
+
   protected override epochOptions(self: ReplicaId, service: Service): Partial<ReplicaOptions> {
     return {
       epoch: this.epoch,
       clientPolicy: { type: "anyone", clientsMax: this.parameters.clientsMax, removed: this.model.removed },
-      hostKeys: this.allHostKeys,
       leavers: this.leavers,
       keptBytesMax: this.plan.keptBytesMax,
       memory: this.#starts.get(self)?.memory,

@@ -75,10 +75,9 @@ function repeat({ engine }: EpochCluster, lie: () => void): void {
   for (let count = 0; count < REPETITIONS; count += 1) engine.after(1 + count * PERIOD, lie);
 }
 
-function send({ world, faults }: EpochHarness, from: ReplicaId, to: ReplicaId, message: Message): void {
+function send({ world }: EpochHarness, from: ReplicaId, to: ReplicaId, message: Message): void {
   const content = copied(ROOT, message);
-  const network = Math.max(from, to) < faults.n ? world.network : world.guestNetwork;
-  if (content !== null) network.send({ from, to, instance: ROOT, content });
+  if (content !== null) world.networkBetween(from, to).send({ from, to, instance: ROOT, content });
 }
 
 /** An anchor whose Merkle path is right, and whose certificate is not. */

@@ -107,7 +107,7 @@ export class Saboteurs {
       if (content === null) continue;
       this.#replayed.add(content);
       const to = (self + 1 + random.below(self < faults.n ? faults.n - 1 : faults.n)) % faults.n;
-      const network = self < faults.n ? world.network : world.guestNetwork;
+      const network = world.networkBetween(self, to);
       world.engine.after(count * REPLAY_PERIOD, () => network.send({ from: self, to, instance, content }));
       tally.fault(self < faults.n ? "frame of an earlier epoch" : "frame under a retired key");
     }

@@ -164,7 +164,7 @@ function modelOf(
     previous: context?.previous?.model,
     time: {
       hostKeys: harness.clockKeys,
-      hasOtherRounds: harness.played?.hasBackgroundWork,
+      hasOtherRounds: harness.plan.applications !== true || harness.played?.hasBackgroundWork,
       hasEarlyLeases: !rulesOf(parameters).leaseTime,
       readingsNeeded: majorities.faulty + 1,
       batchEpoch: rulesOf(parameters).batchTime ? (context?.epoch.number ?? 0) : undefined,

@@ -18,7 +18,7 @@ const S3 = "S3 certificate soundness";
 const AT = { view: 0, seq: 5, digest: A };
 
 function open(): { readonly votes: VoteLedger; readonly oracle: SignedProofs } {
-  const votes = new VoteLedger(4, 3);
+  const votes = new VoteLedger(4, 3, undefined, false);
   return {
     votes,
     oracle: new SignedProofs({ n: 4, faulty: new Set([3]), votes, quorum: 3, vouched: 2, stable: 2 }),
@@ -114,4 +114,14 @@ test("S3: a correct replica says that a value is decided only when a quorum stan
   expect(trippedBy(() => oracle.sent(parcel(0, 1, decided())))).toBe(S3);
   votes.sent(parcel(2, 1, new Vote({ ...AT, kind: MessageKind.PbftCommit, share: NOTHING })));
   expect(trippedBy(() => oracle.sent(parcel(0, 1, decided())))).toBeNull();
+});
+
+test("S3: a replica's own Commit counts for its decision, also if a crash has kept it from being sent", () => {
+  const { oracle, votes } = open();
+  const decided = (): Vote => new Vote({ ...AT, kind: MessageKind.PbftDecided, share: NOTHING });
+  const commit = new Vote({ ...AT, kind: MessageKind.PbftCommit, share: NOTHING });
+  votes.sent(parcel(0, 1, commit));
+  expect(trippedBy(() => oracle.sent(parcel(2, 1, decided())))).toBe(S3);
+  votes.sent(parcel(1, 1, commit));
+  expect(trippedBy(() => oracle.sent(parcel(2, 1, decided())))).toBeNull();
 });

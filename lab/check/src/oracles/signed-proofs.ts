@@ -60,10 +60,10 @@ export class SignedProofs implements Observer {
     const { n, faulty } = this.#options;
     if (from >= n || to >= n || faulty.has(from) || this.#seen.has(content)) return;
     this.#seen.add(content);
-    for (const shown of shownBy(instance, content as Message)) this.#look(shown);
+    for (const shown of shownBy(instance, content as Message)) this.#look(from, shown);
   }
 
-  #look({ instance, message }: ContainedMessage): void {
+  #look(sender: ReplicaId, { instance, message }: ContainedMessage): void {
     switch (message.kind) {
       case MessageKind.PrePrepare:
         return this.#lookAtProposal(instance, message as Proposal);
@@ -76,7 +76,7 @@ export class SignedProofs implements Observer {
       case MessageKind.PbftNewView:
         return this.#lookAtOpening(instance, message as PbftNewView);
       case MessageKind.PbftDecided:
-        return this.#lookAtDecision(instance, message as Vote);
+        return this.#lookAtDecision(sender, instance, message as Vote);
       default:
     }
   }
@@ -153,12 +153,12 @@ export class SignedProofs implements Observer {
     for (const { seq, digest } of selections) this.#lookAtHeader(instance, { view, seq, digest, extension });
   }
 
-  #lookAtDecision(instance: InstanceId, { seq, digest }: Vote): void {
-    const certified = this.#options.votes.certified(instance, seq);
+  #lookAtDecision(sender: ReplicaId, instance: InstanceId, { seq, digest }: Vote): void {
+    const certified = this.#options.votes.certifiedTo(sender, instance, seq);
     this.#demand(
       certified === digest,
       () =>
-        `a word that ${hex(digest)} is decided in slot ${seq} of instance ${instance}: no quorum stands behind it`,
+        `replica ${sender} says that ${hex(digest)} is decided in slot ${seq} of instance ${instance}, without a quorum of votes`,
     );
   }
 

@@ -188,6 +188,11 @@ export class World {
     );
   }
 
+  /** The network on which two replicas reach each other. In {@link network}, a guest's id is a client's address. */
+  networkBetween(one: ReplicaId, other: ReplicaId): Network {
+    return Math.max(one, other) < this.#n ? this.network : this.guestNetwork;
+  }
+
   #createMesh(options: MeshOptions): Mesh {
     const random = this.random.fork(3);
     const latency = this.#options.latency?.(random) ?? constantLatency(LATENCY);
