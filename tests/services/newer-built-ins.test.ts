@@ -29,9 +29,14 @@ const programOf = (
     callUntested: () => Uint8Array.of(1).toHex(),
   } });`;
 
+/** A replica traces its program in a child process, which has this option. */
+const UNTRACEABLE = `setTimeout(() => {}, 1);
+  if (process.execArgv.includes("--experimental-vm-modules")) throw new Error("runs only once");`;
+
 test.each([
   ["in the earlier realm", 'import "./node_modules/durations.cjs";', "0.6"],
   ["outside the realm", "setTimeout(() => {}, 1);", undefined],
+  ["in a program that cannot be traced", UNTRACEABLE, undefined],
 ])("%s, a package works that tests for a newer built-in while it loads", async (_, top, rules) => {
   const folder = mkdtempSync(join(tmpdir(), "destiny-newer-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));

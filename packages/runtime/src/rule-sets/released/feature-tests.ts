@@ -54,6 +54,7 @@ const FUNCTIONS = ABSENT_MEMBERS.filter(([owner]) => owner !== globalThis).map((
 /** By `position path`: the function that a module calls there, and for which it also tests. */
 const testedCalls = new Map<string, (typeof FUNCTIONS)[number]>();
 const readFiles = new Set<string>();
+let isUntraced = false;
 
 function noteText(path: string, text: string): void {
   // Only some loaders drop a byte order mark.
@@ -69,6 +70,11 @@ export function noteTestedCalls(modules: readonly ProgramModule[]): void {
       noteText(module.path, sourceOf(module));
 }
 
+/** Prepares {@link testedFunction} for a program whose modules are unknown. It then reads the file of each caller. */
+export function noteUntracedProgram(): void {
+  isUntraced = true;
+}
+
 function functionAt(frame: NodeJS.CallSite | undefined, name: string): unknown {
   const called = testedCalls.get(`${frame?.getPosition()} ${pathOf(frame)}`);
   return called?.name === name ? called.native : undefined;
@@ -78,10 +84,12 @@ function functionAt(frame: NodeJS.CallSite | undefined, name: string): unknown {
  * Outside the realm, Node has loaded the modules, and their tests have succeeded. So a module can call what it tests
  * for. Every other read, also a test inside a call, finds nothing.
  */
-export const testedFunction: StandIn = (name, getter) =>
-  testedCalls.size === 0 ? undefined : functionAt(callersOf(getter, 1)?.[0], name);
+export const testedFunction: StandIn = (name, getter) => {
+  if (isUntraced) return testedFunctionInFile(name, getter);
+  return testedCalls.size === 0 ? undefined : functionAt(callersOf(getter, 1)?.[0], name);
+};
 
-/** As {@link testedFunction}, for a test that has imported the modules itself. */
+/** As {@link testedFunction}, from the caller's file. A test needs this, because it has imported the modules itself. */
 export const testedFunctionInFile: StandIn = (name, getter) => {
   const frame = callersOf(getter, 1)?.[0];
   const path = pathOf(frame);

@@ -21,7 +21,7 @@ import {
   type ModuleSource,
   NEW_VERSION,
 } from "../current/hosting.ts";
-import { noteTestedCalls } from "./feature-tests.ts";
+import { noteTestedCalls, noteUntracedProgram } from "./feature-tests.ts";
 import { guardBy } from "./guard-rules.ts";
 import { nodeEnvWarner } from "./other-node-env.ts";
 import type * as InRealm from "./realm/earlier-places.ts";
@@ -107,7 +107,8 @@ export const fitsEverywhere: typeof InRealm.fitsEverywhere = (source, version, s
 export function prepareOutside(source: ModuleSource, version: ServiceVersion, levels: ServiceLevels): void {
   if (!rulesInForce(levels, version.rules).portableBuiltIns) return;
   const modules = resultOrCause(source);
-  if (typeof modules !== "string") noteTestedCalls(modules);
+  if (typeof modules === "string") noteUntracedProgram();
+  else noteTestedCalls(modules);
 }
 
 /** Whether a version stays outside the realm until `destiny upgrade --enter-realm`. */

@@ -19,7 +19,7 @@ import {
   strictRulesOf,
 } from "../../current/hosting.ts";
 import { EarlierService } from "./earlier-service.ts";
-import { FailingTests } from "./failing-tests.ts";
+import { HiddenBuiltIns } from "./hidden-built-ins.ts";
 import { UnlistedRealm } from "./unlisted-realm.ts";
 
 /** How modules load under rules without `strictLoading`, and before their rules are known. */
@@ -35,9 +35,9 @@ export class UnlistedProgram extends RealmProgram {
   /** Throws, with the cause, for a program that cannot run in that realm. */
   constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
     super(modules, wanted);
-    const tests = new FailingTests(modules);
-    this.hides = tests.hides;
-    this.hasMachineModule = tests.settle(() => {
+    const hidden = new HiddenBuiltIns(modules);
+    this.hides = hidden.hides;
+    this.hasMachineModule = hidden.settle(() => {
       const trial = new UnlistedRealm(true);
       this.tryIn(trial, LENIENT);
       return trial.hasMachineModule;

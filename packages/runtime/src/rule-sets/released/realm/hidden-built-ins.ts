@@ -6,8 +6,8 @@ import { pathOf, readsAsMember, testsFor } from "../feature-tests.ts";
 /** `Reflect.get` and the like have frames without a file. */
 const FRAMES = 3;
 
-/** Lets a loading module's tests for newer built-ins fail, so that it chooses the code that it has chosen on Node 20. */
-export class FailingTests {
+/** Hides from a loading module the newer built-ins for which it tests, so that it chooses the same code as on Node 20. */
+export class HiddenBuiltIns {
   readonly #modules: readonly ProgramModule[];
   /** By `name path`. Each checkpoint asks again. */
   readonly #isHidden = new Map<string, boolean>();
