@@ -150,7 +150,7 @@ test("a damaged object is replaced, and a lost pack hides no other", async () =>
   const { start, root, allBytes } = open();
   const files = start();
   const object = await put(files, 30);
-  writeFileSync(root, readFileSync(root).subarray(0, -1));
+  writeFileSync(root, readFileSync(root).subarray(0, -16));
   expect([await files.isIntact(object), files.lists(object.id)]).toEqual([false, true]);
   await files.write(object.id, [object.head, object.content]);
   expect(await files.isIntact(object)).toBe(true);
