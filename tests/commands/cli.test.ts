@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { type AddressInfo, createServer } from "node:net";
+import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -171,9 +171,10 @@ test("a command whose reader closes the output ends quietly, and completes its f
 });
 
 test.runIf(isSampled(1))("up names a port that is taken, and cites no log in a deleted folder", async () => {
-  const other = createServer().listen(0, "127.0.0.1");
+  // The cluster also takes the ports around this one, which are free only in the test's own range.
+  const port = Number.parseInt(process.env["DESTINY_PORT_RANGE"] ?? "", 10) + 10;
+  const other = createServer().listen(port, "127.0.0.1");
   await once(other, "listening");
-  const { port } = other.address() as AddressInfo;
   const up = await destiny("up", "--replicas", "3", "--http", String(port));
   other.close();
   expect(up.code).toBe(2);
