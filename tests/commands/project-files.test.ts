@@ -77,17 +77,12 @@ test("usual mistakes with imports get advice, in a service and in a client", asy
     await expect(shell(line)).rejects.toThrow('write "./parts/index.ts"');
 });
 
-test.skipIf(Reflect.get(process.features, "typescript"))(
-  "a JavaScript program that imports TypeScript gets advice that works",
-  async () => {
-    const shell = shellWith({
-      "main.mjs": 'export { default } from "./part.ts";',
-      "part.ts": `import { defineService } from "destiny";
+test("a JavaScript program can import TypeScript", async () => {
+  const shell = shellWith({
+    "main.mjs": 'export { default } from "./part.ts";',
+    "part.ts": `import { defineService } from "destiny";
       export default defineService({ name: "part" as string, initial: () => ({}), commands: { run() {} } });`,
-    });
-    await expect(shell("destiny init -n 3 --dir cluster --program main.mjs")).rejects.toThrow(
-      "so that it ends in .ts",
-    );
-    await shell("mv main.mjs main.ts; destiny init -n 3 --dir cluster --program main.ts");
-  },
-);
+  });
+  await shell("destiny init -n 3 --dir cluster --program main.mjs");
+  expect(JSON.parse(await shell("cat cluster/genesis.json")).service.name).toBe("part");
+});
