@@ -164,8 +164,9 @@ test.each(
       expect(await caller.call(name, (limits[index] as number) - 1), name).not.toBeTypeOf("string");
     }
     const order = (count: number) => caller.call("order", [{ options: Array(count).fill(0) }]);
-    expect(await order(rules === "0.7" ? 1_000 : 124_000)).toMatch(/expected string/);
-    expect(await order(140_000)).toMatch(/exceeded its limit/);
+    expect(await order(1_000)).toMatch(/expected string/);
+    // The rules "0.6" do not count this work, and Zod checks a list of any length without a deep stack.
+    expect(await order(140_000)).toMatch(rules === "0.7" ? /exceeded its limit/ : /expected string/);
     if (rules === "0.7") await expectServiceBesideLoops(cluster, caller);
     // Failed calls have left no count. These calls also lead to a checkpoint, which covers the counted work.
     for (let slot = 0; slot < 17; slot += 1) expect(await caller.call("count")).toBe(caller.successes);
