@@ -49,6 +49,8 @@ test.each([
   const { default: service } = await import(program.href);
   const cluster = await startCluster({ program, replicas: 3 });
   onTestFinished(() => cluster.stop());
+  // A deployment may replace files while the replicas run.
+  if (rules === undefined) writeFileSync(join(modules, "hex.cjs"), `// Version 2\n${PACKAGES["hex.cjs"]}`);
 
   for (const calls of [service(cluster.db), testService(service).as("alice")]) {
     expect(await calls.use()).toEqual(["01ff", "\\.", "\\*"]);

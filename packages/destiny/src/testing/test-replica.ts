@@ -49,7 +49,7 @@ import { DataCheck } from "@destiny/runtime/rule-sets/conversions/data-check";
 import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/rule-sets/conversions/preparer";
 import { warningsOfSealed } from "@destiny/runtime/rule-sets/conversions/sealed-changes";
 import { ENTERED, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
-import { hostingOf, takesUnfitData, testedFunctionInFile } from "@destiny/runtime/rule-sets/placement";
+import { hostingOf, takesUnfitData, testedFunctionInScript } from "@destiny/runtime/rule-sets/placement";
 import { DroppedReferences } from "./dropped-references.ts";
 import { EARLIER_OPTIONS } from "./earlier-rules.ts";
 import { TestedVersion } from "./tested-version.ts";
@@ -310,7 +310,7 @@ export class TestReplica {
   /** Runs code of the service under the guard. Undoes changes to the built-ins, and then throws. */
   #guarded<Result>(run: () => Result): Result {
     return withDeterminismGuard(() => {
-      const standIn = this.#realm ? undefined : testedFunctionInFile;
+      const standIn = this.#realm ? undefined : testedFunctionInScript;
       const removePortableBuiltIns = installPortableBuiltIns(isPortableScope, standIn);
       const wasPortable = setPortable(true);
       const { rules, allow = [] } = this.#service;

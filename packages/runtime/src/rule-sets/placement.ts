@@ -21,7 +21,7 @@ import {
 } from "./released/hosting.ts";
 
 // biome-ignore lint/performance/noBarrelFile: this file is the only way into `released`.
-export { testedFunction, testedFunctionInFile } from "./released/feature-tests.ts";
+export { testedFunction, testedFunctionInScript } from "./released/feature-tests.ts";
 export {
   changesRules,
   fitsEverywhere,

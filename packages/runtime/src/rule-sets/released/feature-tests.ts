@@ -1,7 +1,6 @@
 // Under rules before "0.7", a module loads among the built-ins that Node 20 lacks, and a call finds them undefined. A module
 // that tests for one while it loads would therefore choose code that cannot run (docs/adr/node-versions.md).
 
-import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { callersOf } from "../../determinism/guard/call-sites.ts";
 import { ABSENT_MEMBERS, type StandIn } from "../../determinism/portable/portable-built-ins.ts";
@@ -9,6 +8,7 @@ import { withoutLiterals } from "../../instrumentation/syntax.ts";
 import { sourceOf } from "../../loading/import-copy.ts";
 import type { ProgramModule } from "../../loading/program-trace.ts";
 import { inScope } from "../../program/command-scope.ts";
+import { loadedSourceOf } from "./locate-caller.ts";
 
 /** The text before a member's name, such as `globalThis.` or `new Uint8Array(0)`. */
 const RECEIVER = String.raw`[\s(]*(?:new )?[\w$.?()[\]]{0,80}?`;
@@ -51,16 +51,16 @@ const FUNCTIONS = ABSENT_MEMBERS.filter(([owner]) => owner !== globalThis).map((
   native: Object.getOwnPropertyDescriptor(owner, name)?.value as unknown,
 }));
 
-/** By `position path`: the function that a module calls there, and for which it also tests. */
+/** By `position script`: the function that a script calls there, and for which it also tests. A script is a path or a hash. */
 const testedCalls = new Map<string, (typeof FUNCTIONS)[number]>();
-const readFiles = new Set<string>();
+const notedScripts = new Set<string>();
 let isUntraced = false;
 
-function noteText(path: string, text: string): void {
+function noteText(script: string, text: string): void {
   // Only some loaders drop a byte order mark.
   for (const each of FUNCTIONS.filter(({ owner, name }) => testsFor(text, owner, name)))
     for (const { index } of text.matchAll(new RegExp(String.raw`(?<=\.)${each.name}\(`, "g")))
-      for (const position of [index, index + 1]) testedCalls.set(`${position} ${path}`, each);
+      for (const position of [index, index + 1]) testedCalls.set(`${position} ${script}`, each);
 }
 
 /** Prepares {@link testedFunction} for a program. It takes the modules as they were loaded, because files can change. */
@@ -70,13 +70,13 @@ export function noteTestedCalls(modules: readonly ProgramModule[]): void {
       noteText(module.path, sourceOf(module));
 }
 
-/** Prepares {@link testedFunction} for a program whose modules are unknown. It then reads the file of each caller. */
+/** Prepares {@link testedFunction} for a program whose modules are unknown. It then asks V8 for the text of each caller. */
 export function noteUntracedProgram(): void {
   isUntraced = true;
 }
 
-function functionAt(frame: NodeJS.CallSite | undefined, name: string): unknown {
-  const called = testedCalls.get(`${frame?.getPosition()} ${pathOf(frame)}`);
+function functionAt(frame: NodeJS.CallSite | undefined, script: string, name: string): unknown {
+  const called = testedCalls.get(`${frame?.getPosition()} ${script}`);
   return called?.name === name ? called.native : undefined;
 }
 
@@ -85,26 +85,21 @@ function functionAt(frame: NodeJS.CallSite | undefined, name: string): unknown {
  * for. Every other read, also a test inside a call, finds nothing.
  */
 export const testedFunction: StandIn = (name, getter) => {
-  if (isUntraced) return testedFunctionInFile(name, getter);
-  return testedCalls.size === 0 ? undefined : functionAt(callersOf(getter, 1)?.[0], name);
-};
-
-/** As {@link testedFunction}, from the caller's file. A test needs this, because it has imported the modules itself. */
-export const testedFunctionInFile: StandIn = (name, getter) => {
+  if (isUntraced) return testedFunctionInScript(name, getter);
+  if (testedCalls.size === 0) return undefined;
   const frame = callersOf(getter, 1)?.[0];
-  const path = pathOf(frame);
-  if (!readFiles.has(path)) {
-    readFiles.add(path);
-    inScope("replica", () => noteText(path, textAt(path)));
-  }
-  return functionAt(frame, name);
+  return functionAt(frame, pathOf(frame), name);
 };
 
-function textAt(path: string): string {
-  try {
-    return new TextDecoder().decode(readFileSync(path));
-  } catch {
-    // Generated code and Node's own modules have no file.
-    return "";
+/** As {@link testedFunction}, from the caller's script. A test needs this, because it has imported the modules itself. */
+export const testedFunctionInScript: StandIn = (name, getter) => {
+  if (!FUNCTIONS.some((each) => each.name === name)) return undefined;
+  const frame = callersOf(getter, 1)?.[0];
+  if (frame === undefined) return undefined;
+  const script = frame.getScriptHash();
+  if (!notedScripts.has(script)) {
+    inScope("replica", () => noteText(script, loadedSourceOf(frame) ?? ""));
+    notedScripts.add(script);
   }
-}
+  return functionAt(frame, script, name);
+};

@@ -1,4 +1,4 @@
-// The default rules and "0.6" read the text around a lookup in a plain state.
+// Reads the code of a caller. The default rules and "0.6" need the text around a lookup in a plain state.
 
 import type * as Inspector from "node:inspector";
 import type { Callee, SourcePlace } from "@destiny/core/service/values/function-guard";
@@ -12,21 +12,28 @@ const PLACE_LENGTH = 120;
 /** So many instrumented characters contain that many original ones. */
 const INSTRUMENTED_LENGTH = 40 * PLACE_LENGTH;
 
-/** The texts of the scripts that have looked up an inherited member, by their hashes. */
+/** The texts of the scripts that have been read, by their hashes. */
 const sources = new Map<string, string>();
 
 /** Where the caller of the running function `callee` is executing. */
 export function locateCaller(callee: Callee): SourcePlace | undefined {
   const [caller] = callersOf(callee, 1) ?? [];
-  const hash = caller?.isEval() === false ? caller.getScriptHash() : undefined;
-  if (!(caller && hash)) return undefined;
-  const source = sources.get(hash) ?? inScope("replica", () => readSource(hash));
-  sources.set(hash, source);
+  const source = caller && loadedSourceOf(caller);
+  if (!(caller && source)) return undefined;
   const at = caller.getPosition();
   return {
     before: withoutInsertions(source.slice(Math.max(0, at - INSTRUMENTED_LENGTH), at)).slice(-PLACE_LENGTH),
     after: withoutInsertions(source.slice(at, at + INSTRUMENTED_LENGTH)).slice(0, PLACE_LENGTH),
   };
+}
+
+/** The text of the script in which a frame lies, as it was loaded. Undefined for `eval` and built-in functions. */
+export function loadedSourceOf(frame: NodeJS.CallSite): string | undefined {
+  const hash = frame.isEval() ? undefined : frame.getScriptHash();
+  if (!hash) return undefined;
+  const source = sources.get(hash) ?? inScope("replica", () => readSource(hash));
+  sources.set(hash, source);
+  return source;
 }
 
 /** Asks V8, through a session that opens no port. The script's file may have been compiled, or replaced since. */
