@@ -9,6 +9,16 @@ const PACKAGES = {
   "hex.cjs": `const hasHex = typeof Uint8Array.from([]).toHex === "function";
     exports.hex = (bytes) => (hasHex ? bytes.toHex() : Buffer.from(bytes).toString("hex"));
     exports.findsHex = () => typeof Uint8Array.from([]).toHex;`,
+  // Node puts spaces in place of TypeScript's `as any` and `!`.
+  "spellings.cjs": `let has = false;
+    if ((Uint8Array.prototype       ).toHex) has = true;
+    const slow = (bytes) => Buffer.from(bytes).toString("hex");
+    exports.spellings = [
+      (bytes) => (has ? bytes.toHex () : slow(bytes)),
+      (bytes) => (has ? bytes.toHex?.() : slow(bytes)),
+      (bytes) => (has ? Uint8Array.prototype.toHex.call(bytes) : slow(bytes)),
+    ];
+    exports.testsInCall = () => Math.sumPrecise?.([1]) ?? "absent";`,
   "polyfill.cjs": `if (!RegExp.escape) RegExp.escape = (text) => text; exports.dot = RegExp.escape(".");`,
   "durations.cjs": "if (Intl.DurationFormat?.prototype) Intl.DurationFormat.prototype.added = true;",
   "keeps.cjs": "exports.fromHex = Uint8Array.fromHex;",
@@ -19,12 +29,14 @@ const programOf = (
   rules: string | undefined,
 ): string => `import { defineService } from "destiny";
   import { findsHex, hex } from "./node_modules/hex.cjs";
+  import { spellings, testsInCall } from "./node_modules/spellings.cjs";
   import { dot } from "./node_modules/polyfill.cjs";
   import { fromHex } from "./node_modules/keeps.cjs";
   ${top}
   const STAR = RegExp.escape("*");
   export default defineService({ name: "newer", rules: ${JSON.stringify(rules)}, initial: () => ({}), commands: {
     use: () => [hex(fromHex("01ff")), dot, STAR],
+    spell: () => [...spellings.map((spelled) => spelled(Uint8Array.of(1))), testsInCall()],
     find: () => [findsHex(), typeof RegExp.escape, typeof Uint8Array.fromHex, typeof Temporal],
     callUntested: () => Uint8Array.of(1).toHex(),
   } });`;
@@ -54,6 +66,7 @@ test.each([
 
   for (const calls of [service(cluster.db), testService(service).as("alice")]) {
     expect(await calls.use()).toEqual(["01ff", "\\.", "\\*"]);
+    expect(await calls.spell()).toEqual(["01", "01", "01", "absent"]);
     expect(await calls.find()).toEqual(Array(4).fill("undefined"));
     await expect(calls.callUntested()).rejects.toThrow("TypeError");
   }

@@ -14,13 +14,20 @@ import { loadedSourceOf } from "./locate-caller.ts";
 const RECEIVER = String.raw`[\s(]*(?:new )?[\w$.?()[\]]{0,80}?`;
 /** What follows a tested value. */
 const CONDITION = String.raw`\s*(?:\?|\|\||&&|[!=]=)`;
+/** What follows a value that must exist, because the code calls it or reads a member such as `call`. */
+const USE = String.raw`\s*[(.]`;
+/** An optional call may be a use or a test. */
+const OPTIONAL_CALL = String.raw`\s*\?\.\(`;
+
+/** Removes the spaces that a formatter writes, or that Node leaves in place of a type, inside a chain of members. */
+const compact = (code: string): string => code.replaceAll(/\s+/g, " ").replaceAll(/ (?=[().])/g, "");
 
 /** How a program spells a member: `Temporal`, `RegExp.escape`, or `.toHex` for a method of instances. */
 function spellingOf(owner: object, name: string): string {
   if (Object.hasOwn(owner, "constructor")) return String.raw`\.${name}\b`;
   if (Object.hasOwn(owner, "globalThis")) return String.raw`\b${name}\b`;
   const ownerName = typeof owner === "function" ? owner.name : Reflect.get(owner, Symbol.toStringTag);
-  return String.raw`\b${ownerName}\??\.${name}\b`;
+  return String.raw`\b${ownerName}\)?\??\.${name}\b`;
 }
 
 /** Whether a module's code asks if a built-in exists. No trap can tell such a read from one that keeps the built-in. */
@@ -29,7 +36,7 @@ export function testsFor(text: string, owner: object, name: string): boolean {
   const member = spellingOf(owner, name);
   const operand = String.raw`(?:\btypeof\b|!|&&|\b(?:if|Boolean)\s*\()${RECEIVER}${member}(?![.(])`;
   const test = new RegExp(String.raw`${operand}|${member}${CONDITION}|["']${name}["']\s*in\b`);
-  return test.test(text) && test.test(withoutLiterals(text, name));
+  return test.test(compact(text)) && test.test(compact(withoutLiterals(text, name)));
 }
 
 /** Whether code reads a global as in `globalThis.Temporal`, which unlike the plain name allows it to be missing. */
@@ -56,10 +63,18 @@ const testedCalls = new Map<string, (typeof FUNCTIONS)[number]>();
 const notedScripts = new Set<string>();
 let isUntraced = false;
 
+/** The positions at which a module uses a built-in for which it tests. An optional call is a use only beside another test. */
+function usesOfTested(text: string, owner: object, name: string): number[] {
+  if (!testsFor(text, owner, name)) return [];
+  const withPlainCalls = text.replaceAll(new RegExp(`${name}${OPTIONAL_CALL}`, "g"), `${name}(`);
+  const use = testsFor(withPlainCalls, owner, name) ? `${USE}|${OPTIONAL_CALL}` : USE;
+  return [...text.matchAll(new RegExp(String.raw`(?<=\.)${name}(?:${use})`, "g"))].map(({ index }) => index);
+}
+
 function noteText(script: string, text: string): void {
   // Only some loaders drop a byte order mark.
-  for (const each of FUNCTIONS.filter(({ owner, name }) => testsFor(text, owner, name)))
-    for (const { index } of text.matchAll(new RegExp(String.raw`(?<=\.)${each.name}\(`, "g")))
+  for (const each of FUNCTIONS)
+    for (const index of usesOfTested(text, each.owner, each.name))
       for (const position of [index, index + 1]) testedCalls.set(`${position} ${script}`, each);
 }
 
