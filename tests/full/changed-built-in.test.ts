@@ -55,8 +55,8 @@ test("a cluster of 0.3.0 that a client's key __proto__ has ended comes back", {
 
   const replicas = await start(CURRENT);
   expect((await run(folder, ...call(CURRENT, "enter"))).trim()).toBe("false");
-  for (const { child, output } of replicas) {
-    expect(child.exitCode).toBeNull();
-    expect(output).toContain("a changed result is accepted");
-  }
+  // Two replicas answer the call, and the third may execute the earlier one later.
+  const warn = () => replicas.every(({ output }) => output.includes("a changed result is accepted"));
+  await until("all replicas accept the changed result", warn, START_MILLIS);
+  for (const { child } of replicas) expect(child.exitCode).toBeNull();
 });
