@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { once } from "node:events";
-import { chmodSync, chownSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -106,7 +106,11 @@ export class Host {
   async destroy(): Promise<void> {
     for (const { child } of this.#programs) child.kill("SIGKILL");
     await this.exit();
-    rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
+    // A signer ends after its parent. If it deletes a file meanwhile, `rmSync` leaves the folder without an error.
+    await until(`the folder of ${this.address} is deleted`, () => {
+      rmSync(this.folder, { recursive: true, force: true, maxRetries: 10 });
+      return !existsSync(this.folder);
+    });
     this.#makeFolder();
   }
 
