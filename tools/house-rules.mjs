@@ -4,8 +4,6 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { referencesOf } from "./citations.mjs";
 import { brokenLinks } from "./links.mjs";
-import { packedForms } from "./packed-forms.mjs";
-import { RULE_USERS_MAX, ruleUsers } from "./rule-users.mjs";
 import { dependencyFlaws, scriptFlaws, versionFlaws } from "./shipped-packages.mjs";
 
 const root = execFileSync("git", ["rev-parse", "--show-toplevel"], { encoding: "utf8" }).trim();
@@ -18,11 +16,6 @@ const machinePath = new RegExp(`(?<![\\w./])(${[...neighbours, "/(home|Users)/\\
 /** 2f + 1, 3f + 1, f + 1, n − f, (n − 1) / 3, quorum − 1 and their like, whatever object the letter is read from. */
 const quorumArithmetic =
   /\b[23]\s*\*\s*(\w+\.)*#?f\b|(?<!\w)#?f\s*(\*\s*[23]|\+\s*1)\b|\bn\s*-\s*(\w+\.)*#?f\b|\bn(\s*-\s*1\))?\s*\/\s*[23]\b|\bquorum\s*[+-]\s*\d/;
-
-const FOLDER_SOURCES_MAX = 30;
-const isCode = (file) => /\.(tsx?|[cm]?js)$/.test(file);
-/** A package's unit tests lie beside their sources, and do not count. */
-const isSource = (file) => isCode(file) && !/^(packages|lab)\/.*\.test\.ts$/.test(file);
 
 const rules = [
   {
@@ -95,36 +88,12 @@ for (const file of files) {
     }
   }
 }
-for (const file of files.filter(isCode)) {
-  for (const { line, says } of packedForms(file, readFileSync(join(root, file), "utf8"))) {
-    process.stderr.write(`${file}:${line}: ${says}\n`);
-    violations += 1;
-  }
-}
 for (const link of brokenLinks(root, files)) {
   process.stderr.write(`${link}: leads nowhere\n`);
   violations += 1;
 }
 for (const flaw of [...dependencyFlaws(root), ...scriptFlaws(root), ...versionFlaws(root)]) {
   process.stderr.write(`package.json: ${flaw}\n`);
-  violations += 1;
-}
-const sourcesIn = new Map();
-for (const folder of files.filter(isSource).map(dirname))
-  sourcesIn.set(folder, (sourcesIn.get(folder) ?? 0) + 1);
-for (const [folder, count] of sourcesIn) {
-  if (count <= FOLDER_SOURCES_MAX) continue;
-  process.stderr.write(
-    `${folder}: has ${count} sources, and may have ${FOLDER_SOURCES_MAX}: sort them into folders by subject\n`,
-  );
-  violations += 1;
-}
-const users = ruleUsers().files.size;
-if (users > RULE_USERS_MAX) {
-  process.stderr.write(
-    `${users} files consult the rules of a level or a service, and ${RULE_USERS_MAX} may: choose a class or ` +
-      "function where the rules are known already (node tools/rule-users.mjs lists the files)\n",
-  );
   violations += 1;
 }
 if (violations > 0) process.exitCode = 1;

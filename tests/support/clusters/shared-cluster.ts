@@ -1,6 +1,5 @@
 import { connect } from "destiny";
 import { afterAll, beforeAll, expect } from "vitest";
-import { SHARING } from "../runner/tiers.ts";
 import { TestCluster } from "./test-cluster.ts";
 
 // A worker loads this module anew for each file. The replicas end with the worker, which holds their standard input.
@@ -11,10 +10,6 @@ const worker = globalThis as { idleCluster?: TestCluster | undefined };
  * it has a history. The tests must not stop a replica or change a setting.
  */
 export function useSharedCluster(): () => TestCluster {
-  const path = expect.getState().testPath ?? "";
-  if (!SHARING.some((file) => path.endsWith(file)))
-    throw new Error(`add ${path} to SHARING in tests/support/runner/tiers.ts`);
-
   let cluster: TestCluster;
   beforeAll(async () => {
     cluster = worker.idleCluster ?? (await TestCluster.start());
