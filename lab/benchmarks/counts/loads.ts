@@ -5,7 +5,7 @@ import { type Clients, HTTP_CALLS, type HttpCall, httpClients, signingClients } 
 import { grpcClients } from "../cluster/grpc-clients.ts";
 import { sizesOf } from "../orders/workload.ts";
 
-/** The states are small, so that CI can count the same. Order entry has about 2,400 rows. */
+/** The states are small, so that a count takes seconds. Order entry has about 2,400 rows. */
 const STATE = { accounts: 2_000, payments: 0, sizes: sizesOf(1, 0.004) };
 
 /** A load in rounds: the clients send their next requests when all have their answers. */
@@ -75,7 +75,7 @@ function serviceLoad(name: string, load: "pay" | "orders", users: number, callsE
       },
     };
   };
-  // The rounds are few, so that CI can count the same. The counts grow with the stored payments.
+  // The rounds are few, because the counts grow with the stored payments.
   const rounds = { pay: users * callsEach < 16 ? 24 : 12, orders: Math.ceil(200 / callsEach) }[load];
   return { name, bundle: 1, rounds, program: programOf(application), connect };
 }

@@ -7,8 +7,9 @@ import { BenchCluster } from "../cluster/bench-cluster.ts";
 import { runToEnd } from "../cluster/command.ts";
 import { measuredCommit } from "../cluster/commit.ts";
 import { rounded } from "../cluster/statistics.ts";
+import type { FunctionCalls } from "./function-calls.ts";
 import { parseLoad } from "./loads.ts";
-import { type FunctionCalls, stepsTable } from "./steps.ts";
+import { stepsTable } from "./steps.ts";
 import {
   COUNTING,
   type Counts,

@@ -1,13 +1,7 @@
 // The steps of a service's command, as counted by the calls of the functions that take them.
 import { numberText, sumOf } from "../cluster/statistics.ts";
 import type { Table } from "../peers/record.ts";
-
-/** How often one function was called. */
-export interface FunctionCalls {
-  readonly file: string;
-  readonly name: string;
-  readonly calls: number;
-}
+import type { FunctionCalls } from "./function-calls.ts";
 
 /** Each pattern is for a function's file, a space, and its name. */
 const FUNCTIONS = {

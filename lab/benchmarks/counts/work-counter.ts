@@ -7,9 +7,9 @@ import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import type { Clients } from "../cluster/clients.ts";
 import { type InputOutput, inputOutputOf } from "../cluster/processes.ts";
 import { rounded, sumOf } from "../cluster/statistics.ts";
+import { callsIn, type FunctionCalls } from "./function-calls.ts";
 import type { Load } from "./loads.ts";
-import { sourceAt } from "./source-at.ts";
-import { type FunctionCalls, type Steps, stepsOf } from "./steps.ts";
+import { type Steps, stepsOf } from "./steps.ts";
 
 /** The work of all replicas together. Calls are those of their main threads; the other counts include all threads and the signers. */
 export interface Work extends InputOutput {
@@ -78,11 +78,6 @@ const WRITING_TURNS = 10;
 const IDLE_MILLIS = 1_000;
 /** The part of a load's rounds that runs before the count, so that the count has no first use of a client or a connection. */
 const WARMUP_SHARE = 1 / 4;
-
-/** The offsets at which the lines of each built script begin. */
-const lineStarts = new Map<string, readonly number[]>();
-/** The results of {@link fileAt}. */
-const files = new Map<string, string>();
 
 /** Counts every call of a function in a cluster with the `nodeOptions` {@link COUNTING}, which make it several times slower. Linux only. */
 export class WorkCounter {
@@ -213,31 +208,6 @@ function decisionsOf({ instances }: StatusReport): number {
 function parseCalls(text: string): FunctionCalls[] {
   const scripts = JSON.parse(text) as Profiler.ScriptCoverage[];
   return scripts.filter(({ url }) => url !== PROBE && url !== "node:inspector").flatMap(callsIn);
-}
-
-function callsIn({ url, functions }: Profiler.ScriptCoverage): FunctionCalls[] {
-  return functions.flatMap(({ functionName: name, ranges: [range] }) =>
-    range?.count ? [{ file: fileAt(url, range.startOffset), name, calls: range.count }] : [],
-  );
-}
-
-/** The source file of a place in a script. The build merges many source files into one script. */
-function fileAt(url: string, offset: number): string {
-  const place = `${offset} ${url}`;
-  const file = files.get(place) ?? findFile(url, offset);
-  files.set(place, file);
-  return file;
-}
-
-function findFile(url: string, offset: number): string {
-  if (!url.startsWith("file:") || url.includes("/node_modules/"))
-    return url.replace(/.*\/node_modules\//, "");
-  const starts =
-    lineStarts.get(url) ??
-    Array.from(readFileSync(new URL(url), "utf8").matchAll(/^/gm), ({ index }) => index);
-  lineStarts.set(url, starts);
-  const row = starts.findLastIndex((start) => start <= offset);
-  return sourceAt(url, row, offset - (starts[row] ?? 0)) ?? url.replace(/.*\/packages\//, "");
 }
 
 function workOf(of: (count: keyof Work) => number): Work {
