@@ -1,13 +1,9 @@
 import { defineConfig } from "vitest/config";
 import { SIMULATION_OPTIONS } from "./tests/support/runner/simulation-options.ts";
 
-/** Files that run only with a seed of the soak. */
-const OF_THE_SOAK = ["**/*.soak.test.ts", "tests/soak/**"];
-const IGNORED = [
-  "**/node_modules/**",
-  "**/dist/**",
-  ...("DESTINY_TEST_SEED" in process.env ? [] : OF_THE_SOAK),
-];
+/** These files run only with a seed of the soak. */
+const OF_THE_SOAK = "DESTINY_TEST_SEED" in process.env ? [] : ["**/*.soak.test.ts"];
+const IGNORED = ["**/node_modules/**", "**/dist/**", ...OF_THE_SOAK];
 /** Unit tests that `npm test` leaves out. */
 const COSTLY = ["{packages,lab}/*/src/**/*.{slow,soak}.test.ts"];
 

@@ -12,7 +12,7 @@ export class Program {
     this.#command = [command, ...args].join(" ");
     // The variables of npm, of the test runner and of the developer's own cluster do not apply to the program. The port range is
     // inherited, so that the program's clusters do not take the ports of another test file (port-range.ts).
-    // So are the variables of quick-starts.ts and replica-threads.ts.
+    // So are the variables of cluster-worker.ts.
     const inherited = Object.entries(process.env).filter(
       ([name]) =>
         ["DESTINY_PORT_RANGE", "DESTINY_CODE_CACHE", "DESTINY_THREADS", "NODE_OPTIONS"].includes(name) ||
