@@ -2,7 +2,7 @@ import { simulate } from "destiny/lab";
 import { expect, test } from "vitest";
 import twoStep from "./two-step.ts";
 
-// tests/full/own-protocol.test.ts runs the suites, the checker and a real cluster.
+// tests/lab/own-protocol.soak.test.ts runs the suites, the checker and a real cluster.
 
 test.each(["single", "dqbft"] as const)(
   "%s: commands execute after the first primary has crashed",

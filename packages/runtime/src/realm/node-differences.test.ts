@@ -1,4 +1,4 @@
-// Pins the results at level 9 on whichever Node runs the test. tests/long/node-versions.test.ts compares two versions.
+// Pins the results at level 9 on whichever Node runs the test. tests/lab/node-versions.soak.test.ts compares two versions.
 import { Random } from "@destiny/core/kernel/random";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { beforeAll, expect, onTestFinished, test } from "vitest";

@@ -11,7 +11,7 @@ import { abandonImport, EtcdImport } from "./etcd-import.ts";
 import { EtcdSource } from "./etcd-source.ts";
 import { ImportTarget } from "./import-target.ts";
 
-// A second store stands in for etcd. tests/programs/kubernetes.test.ts imports from a real one.
+// A second store stands in for etcd. tests/programs/kubernetes.soak.test.ts imports from a real one.
 
 const ALL = { key: btoa("\0"), range_end: btoa("\0") };
 const ID = "7587869753155541507";
