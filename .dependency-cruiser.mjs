@@ -276,7 +276,7 @@ export default {
   ],
   options: {
     // A test installs the packages of this folder.
-    exclude: { path: "^tests/full/libraries/" },
+    exclude: { path: "^tests/libraries/project/" },
     doNotFollow: { path: "node_modules|/dist/" },
     tsPreCompilationDeps: true,
     combinedDependencies: true,

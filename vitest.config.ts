@@ -1,9 +1,9 @@
 import { defineConfig } from "vitest/config";
 import { SIMULATION_OPTIONS } from "./tests/support/runner/simulation-options.ts";
 
-/** These files run only with a seed of the soak. */
-const OF_THE_SOAK = "DESTINY_TEST_SEED" in process.env ? [] : ["**/*.soak.test.ts"];
-const IGNORED = ["**/node_modules/**", "**/dist/**", ...OF_THE_SOAK];
+/** Files named `*.soak.test.ts`, and single tests with the tag `soak`, run only with a seed of the soak. */
+const IS_SOAK = "DESTINY_TEST_SEED" in process.env;
+const IGNORED = ["**/node_modules/**", "**/dist/**", ...(IS_SOAK ? [] : ["**/*.soak.test.ts"])];
 /** Unit tests that `npm test` leaves out. */
 const COSTLY = ["{packages,lab}/*/src/**/*.{slow,soak}.test.ts"];
 
@@ -37,6 +37,7 @@ const OF_CLUSTERS = {
 export default defineConfig({
   test: {
     exclude: IGNORED,
+    tags: [{ name: "soak", skip: !IS_SOAK }],
     globalSetup: "tools/temporary-folder.mjs",
     // Processes, not threads: native addons live in both, but only a process can die of one alone.
     pool: "forks",

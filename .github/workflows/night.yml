@@ -6,12 +6,8 @@ on:
 permissions:
   contents: read
 jobs:
-  all-tests:
+  soak:
     runs-on: ubuntu-24.04
-    strategy:
-      fail-fast: false
-      matrix:
-        part: [1, 2, 3, 4]
     container:
       image: node:26-bookworm
       options: --init
@@ -24,12 +20,11 @@ jobs:
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/install --all
-      - run: npm ci
-      - run: npm run test:all -- --jobs 3 --part ${{ matrix.part }}/4
+      - run: npm run soak -- --minutes 300
       - uses: actions/upload-artifact@v6
         if: always()
         with:
-          name: test-results-${{ matrix.part }}
+          name: test-results
           path: test-results
   test262:
     runs-on: ubuntu-24.04

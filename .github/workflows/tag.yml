@@ -5,16 +5,12 @@ on:
 permissions:
   contents: read
 jobs:
-  release:
+  ci:
     runs-on: ubuntu-24.04
-    strategy:
-      fail-fast: false
-      matrix:
-        part: [1, 2, 3, 4]
     container:
       image: node:26-bookworm
       options: --init
-    timeout-minutes: 360
+    timeout-minutes: 90
     steps:
       - uses: actions/checkout@v6
         with:
@@ -22,16 +18,13 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: .ci/install --all
-      - run: npm ci
-      - run: npm run release:check -- "$GITHUB_REF_NAME" --jobs 3 --part ${{ matrix.part }}/4
-      - uses: actions/upload-artifact@v6
-        if: always()
-        with:
-          name: test-results-${{ matrix.part }}
-          path: test-results
+      - name: the tag names the version, which the changelog has as released
+        run: |
+          test "$GITHUB_REF_NAME" = "v$(node --print 'require("./package.json").version')"
+          grep --line-regexp --fixed-strings "## ${GITHUB_REF_NAME#v}" CHANGELOG.md
+      - run: .ci/run
   package:
-    needs: release
+    needs: ci
     runs-on: ubuntu-24.04
     container:
       image: node:26-bookworm

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
@@ -58,7 +57,7 @@ function shows(page: Page, text: string): Promise<void> {
   return page.getByText(text).first().waitFor();
 }
 
-test.runIf(IS_FULL_RUN).concurrent("the auction's story holds under destiny", async () => {
+test.concurrent("the auction's story holds under destiny", async () => {
   const run = runAuction();
   const [status] = await run.ended;
   expectStory(run.printed, "destiny");

@@ -1,5 +1,4 @@
 import type { Server } from "node:http";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import type { Browser } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
@@ -71,7 +70,7 @@ const REPLY_SCHEMES = [
   ["destiny", "multisig", 3],
 ] as const;
 
-test.each(sampleOf(REPLY_SCHEMES, 3))(
+test.each(REPLY_SCHEMES)(
   "a page writes, reads, verifies a proof and a receipt, and notices forged ones (%s, %s)",
   async (protocol, replies, replicas) => {
     const cluster = await TestCluster.start({ protocol, replicas, origins: ["*"], schemes: { replies } });

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
@@ -13,7 +12,7 @@ import { filesWith } from "../support/files-with.ts";
 import { BLOCKS, commandsOf, patternOf, shownIn } from "../support/manual/manual-blocks.ts";
 import { withTestPorts } from "../support/manual/manual-project.ts";
 import { processesWith } from "../support/processes.ts";
-import { Program, run } from "../support/shell.ts";
+import { Program, run, runNpm } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 
 const HANG_MILLIS = 400_000;
@@ -44,8 +43,7 @@ beforeAll(async () => {
     join(folder, "Tenders"),
   );
   await shell("git clone -q Tenders 'a clone'; rm -rf first package Tenders", folder);
-  const certificates = `NODE_EXTRA_CA_CERTS=${process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? ""}`;
-  await run(project, "env", certificates, "npm", "install", "--prefer-offline", "--no-audit", "--no-fund");
+  await runNpm(project, "install");
   browser = await openBrowser();
 });
 
@@ -342,35 +340,32 @@ async function logIn(name: string): Promise<Page> {
   return page;
 }
 
-test.runIf(IS_FULL_RUN)(
-  "a restart takes a new port and organisation, and the manual takes the page to production",
-  async () => {
-    const site = withTestPorts("http://localhost:7080");
-    edit("package.json", "initech", "initech umbrella");
-    const dev = await startDev(site);
-    await sees(await signIn(`${site}/?as=umbrella`, "Uma", "buyer"), "Wanted: 40 pallets", "restarted");
+test("a restart takes a new port and organisation, and the manual takes the page to production", async () => {
+  const site = withTestPorts("http://localhost:7080");
+  edit("package.json", "initech", "initech umbrella");
+  const dev = await startDev(site);
+  await sees(await signIn(`${site}/?as=umbrella`, "Uma", "buyer"), "Wanted: 40 pallets", "restarted");
 
-    const type = await prepareManual();
-    await type("destiny gateway");
-    await type("npm run build");
-    const preview = new Program(project, ["node_modules/.bin/vite", "preview", "--port", new URL(SITE).port]);
-    onTestFinished(() => void preview.child.kill());
-    await printed(preview, "Local");
-    await sees(await logIn("visitor"), "has no role", "built-no-role");
-    const leaver = await logIn(SUBJECT);
-    const page = await logIn("gus");
-    await sees(page, "7,391,846,205");
-    await type("users certify");
-    await sees(leaver, "12 barrels");
-    await type("users revoke");
-    await leaver.getByRole("button", { name: "Sign in" }).waitFor();
-    await sees(leaver, "revoked", "built-revoked");
+  const type = await prepareManual();
+  await type("destiny gateway");
+  await type("npm run build");
+  const preview = new Program(project, ["node_modules/.bin/vite", "preview", "--port", new URL(SITE).port]);
+  onTestFinished(() => void preview.child.kill());
+  await printed(preview, "Local");
+  await sees(await logIn("visitor"), "has no role", "built-no-role");
+  const leaver = await logIn(SUBJECT);
+  const page = await logIn("gus");
+  await sees(page, "7,391,846,205");
+  await type("users certify");
+  await sees(leaver, "12 barrels");
+  await type("users revoke");
+  await leaver.getByRole("button", { name: "Sign in" }).waitFor();
+  await sees(leaver, "revoked", "built-revoked");
 
-    await page.emulateMedia({ colorScheme: "dark" });
-    await page.setViewportSize({ width: 390, height: 700 });
-    await stop(dev);
-    await submit(page, "What do you want", "A crane");
-    await sees(page, "may be out of date");
-    await sees(page, "does not answer", "built-stopped-cluster");
-  },
-);
+  await page.emulateMedia({ colorScheme: "dark" });
+  await page.setViewportSize({ width: 390, height: 700 });
+  await stop(dev);
+  await submit(page, "What do you want", "A crane");
+  await sees(page, "may be out of date");
+  await sees(page, "does not answer", "built-stopped-cluster");
+});

@@ -1,4 +1,4 @@
-// One pass through each operation of a cluster's life. The files of the folder full have the variants and the failures.
+// One pass through each operation of a cluster's life. The soak has the variants and the failures.
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,4 @@
-// A consortium's second year, with the packed file and the manual's commands. A normal run has fewer rows and versions.
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+// A consortium's second year, with the packed file and the manual's commands.
 import pg from "pg";
 import { expect, onTestFinished, test } from "vitest";
 import { PostgresCluster } from "../../lab/benchmarks/applications/postgres-cluster.ts";
@@ -10,9 +9,9 @@ import { type Employee, hire, openOffice, PAGE } from "../support/second-year/em
 import { CHANGES, editRegistry, writeRegistry } from "../support/second-year/registry.ts";
 import { until } from "../support/until.ts";
 
-const ROWS = IS_FULL_RUN ? 200_000 : 1_000;
-const VERSIONS = IS_FULL_RUN ? Object.keys(CHANGES).map((change) => [change]) : [Object.keys(CHANGES)];
-const HANG_MILLIS = IS_FULL_RUN ? 3_600_000 : 1_200_000;
+const ROWS = 200_000;
+const VERSIONS = Object.keys(CHANGES).map((change) => [change]);
+const HANG_MILLIS = 3_600_000;
 const AS_AUDITOR = "--connect bolt/client.json --key bolt-server/auditor.key";
 
 test("no call fails through new versions, a fifth organisation, a departure and a lost server", {
@@ -50,7 +49,7 @@ test("no call fails through new versions, a fifth organisation, a departure and 
   employees.delete(leaver);
   await step("a founder's departure", () => retireFirst(consortium, leaver));
   await step("a lost server", () => replaceServer(consortium, "cora"));
-  if (IS_FULL_RUN) await step("a rolling restart", () => consortium.restartInTurn());
+  await step("a rolling restart", () => consortium.restartInTurn());
   await step("an erasure", () => checkClaims(consortium));
 
   await Promise.all([...employees].map(checkStreams));

@@ -6,9 +6,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { COMMAND_GROUPS } from "@destiny/cli/output/command-name";
-import { isSampled, sampleOf } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
+import { runInside } from "../support/inside-command.ts";
 
 let folder: string;
 let cluster: string;
@@ -68,9 +68,8 @@ test("help --all lists every command, and every command helps with an example", 
   const { code, stdout } = await destiny("help", "--all");
   expect(code).toBe(0);
   for (const name of COMMANDS) expect(stdout).toContain(`\n  ${name} `);
-  const asked = sampleOf(COMMANDS, 4);
-  const helps = await Promise.all(asked.map((name) => destiny(name, "--help")));
-  for (const [index, name] of asked.entries()) {
+  const helps = await Promise.all(COMMANDS.map((name) => runInside([name, "--help"])));
+  for (const [index, name] of COMMANDS.entries()) {
     expect(helps[index]).toMatchObject({ code: 0, stderr: "" });
     expect(helps[index]?.stdout).toMatch(new RegExp(`Examples?:\\s+(npx )?destiny ${name}\\b`));
   }
@@ -141,7 +140,7 @@ const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["up", "--dir", "FOLDER/no.json"], /choose another/],
 ];
 
-test.concurrent.each(sampleOf(WRONG_USAGES, 4))(
+test.concurrent.each(WRONG_USAGES)(
   "wrong usage is one line that says what to do, and status 2: %j",
   async (args, says) => {
     const ran = await destiny(...args.map((each) => each.replace("FOLDER", folder)));
@@ -170,7 +169,7 @@ test("a command whose reader closes the output ends quietly, and completes its f
   expect(readdirSync(temporary)).toEqual([]);
 });
 
-test.runIf(isSampled(1))("up names a port that is taken, and cites no log in a deleted folder", async () => {
+test("up names a port that is taken, and cites no log in a deleted folder", { tags: ["soak"] }, async () => {
   // The cluster also takes the ports around this one, which are free only in the test's own range.
   const port = Number.parseInt(process.env["DESTINY_PORT_RANGE"] ?? "", 10) + 10;
   const other = createServer().listen(port, "127.0.0.1");
@@ -236,17 +235,16 @@ test("a cluster that is down is a failure, not wrong usage, and the JSON says so
   expect(get.stderr).toMatch(/^destiny: the cluster could not be reached.*\n$/);
 });
 
-test.runIf(isSampled(0))(
-  "a campaign and a replay of one of its seeds have the slow replicas that they were asked for",
-  async () => {
-    const sbft = ["check", "--protocol", "single-sbft", "--replicas", "6", "--json"];
-    const eventsOf = async (...options: string[]): Promise<number> => {
-      const { code, stdout } = await destiny(...sbft, "--seeds", "3", "--jobs", "1", ...options);
-      expect(code).toBe(0);
-      return (JSON.parse(stdout) as { counts: { events: number } }).counts.events;
-    };
-    expect(await eventsOf("--slow", "1")).not.toBe(await eventsOf());
-    const replayed = await destiny(...sbft, "--replay", "3", "--slow", "1");
-    expect(JSON.parse(replayed.stdout)).toMatchObject({ plan: { n: 6, parameters: { slowReplicas: 1 } } });
-  },
-);
+test("a campaign and a replay of one of its seeds have the slow replicas that they were asked for", {
+  tags: ["soak"],
+}, async () => {
+  const sbft = ["check", "--protocol", "single-sbft", "--replicas", "6", "--json"];
+  const eventsOf = async (...options: string[]): Promise<number> => {
+    const { code, stdout } = await destiny(...sbft, "--seeds", "3", "--jobs", "1", ...options);
+    expect(code).toBe(0);
+    return (JSON.parse(stdout) as { counts: { events: number } }).counts.events;
+  };
+  expect(await eventsOf("--slow", "1")).not.toBe(await eventsOf());
+  const replayed = await destiny(...sbft, "--replay", "3", "--slow", "1");
+  expect(JSON.parse(replayed.stdout)).toMatchObject({ plan: { n: 6, parameters: { slowReplicas: 1 } } });
+});

@@ -1,7 +1,6 @@
 import { chmodSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { join } from "node:path";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { type Refused, runUntilItEnds } from "../support/clusters/run-replica.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -52,15 +51,12 @@ test("a setting out of range is named, with its range", async () => {
   expect(await refusal()).toMatch(/replica\.json: .*httpCommandsMax.*from 1 to 4096/);
 });
 
-test.each(sampleOf(["mesh", "client", "http"] as const, 3))(
-  "a port for %s that is in use is named",
-  async (which) => {
-    const { listen } = JSON.parse(readFileSync(join(folder, "replica.json"), "utf8"));
-    server = createServer().listen(listen[which].port, listen[which].host);
-    await new Promise((resolve) => server?.once("listening", resolve));
-    expect(await refusal()).toMatch(new RegExp(`${listen[which].port}.*(in use|EADDRINUSE)`));
-  },
-);
+test.each(["mesh", "client", "http"] as const)("a port for %s that is in use is named", async (which) => {
+  const { listen } = JSON.parse(readFileSync(join(folder, "replica.json"), "utf8"));
+  server = createServer().listen(listen[which].port, listen[which].host);
+  await new Promise((resolve) => server?.once("listening", resolve));
+  expect(await refusal()).toMatch(new RegExp(`${listen[which].port}.*(in use|EADDRINUSE)`));
+});
 
 test("a second process on the same folder is refused while the first one serves", async () => {
   await cluster.local.start();

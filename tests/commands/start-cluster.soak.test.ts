@@ -5,7 +5,6 @@ import { parseClusterDescription } from "@destiny/client/cluster-description";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { fetchExport } from "@destiny/operator/export/fetch-export";
 import { childrenOf } from "@destiny/operator/local/resource-use";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { sealed } from "destiny";
 import { type ClusterOptions, startCluster, testId, testUserId } from "destiny/testing";
 import { expect, onTestFinished, test } from "vitest";
@@ -175,15 +174,12 @@ test.each<[string, unknown]>([
   });
 });
 
-test.runIf(IS_FULL_RUN)(
-  "a restarted replica of dqpbft votes, and stop reports a replica that has ended by itself",
-  async () => {
-    await using cluster = await startCluster({ protocol: "dqpbft" });
-    expect(cluster.gateways).toHaveLength(4);
-    await cluster.restart(3);
-    const { pid } = (await (await fetch(`${cluster.gateways[2]}/status`)).json()) as { pid: number };
-    process.kill(pid, "SIGKILL");
-    await cluster.db.put("a", "1");
-    await expect(cluster.stop()).rejects.toThrow("replica 2 ended by SIGKILL");
-  },
-);
+test("a restarted replica of dqpbft votes, and stop reports a replica that has ended by itself", async () => {
+  await using cluster = await startCluster({ protocol: "dqpbft" });
+  expect(cluster.gateways).toHaveLength(4);
+  await cluster.restart(3);
+  const { pid } = (await (await fetch(`${cluster.gateways[2]}/status`)).json()) as { pid: number };
+  process.kill(pid, "SIGKILL");
+  await cluster.db.put("a", "1");
+  await expect(cluster.stop()).rejects.toThrow("replica 2 ended by SIGKILL");
+});

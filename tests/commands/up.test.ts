@@ -7,7 +7,6 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
-import { isSampled } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { processesWith } from "../support/processes.ts";
@@ -112,39 +111,37 @@ test("up serves by every gateway and by the client, and the same folder again ke
   await ctrlC(again.command);
 });
 
-test.runIf(isSampled(0))(
-  "up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end",
-  async () => {
-    const { command, cluster } = await up("--replicas", "3");
-    process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
-    await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
-    const gateway = cluster.replicas[0]?.http;
-    expect((await fetch(`${gateway}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
-    const { code } = await command.interrupt();
-    running.splice(0);
-    expect(code).toBe(0);
-    expect(() => readdirSync(cluster.directory)).toThrow("ENOENT");
-    await until("no process is left", () => processesWith(cluster.directory).length === 0);
-  },
-);
+test("up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end", {
+  tags: ["soak"],
+}, async () => {
+  const { command, cluster } = await up("--replicas", "3");
+  process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
+  await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
+  const gateway = cluster.replicas[0]?.http;
+  expect((await fetch(`${gateway}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
+  const { code } = await command.interrupt();
+  running.splice(0);
+  expect(code).toBe(0);
+  expect(() => readdirSync(cluster.directory)).toThrow("ENOENT");
+  await until("no process is left", () => processesWith(cluster.directory).length === 0);
+});
 
-test.runIf(isSampled(1))(
-  "up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly",
-  async () => {
-    const dir = join(folder, "cluster");
-    const key = join(folder, "issuer.key");
-    const founders = join(folder, "founders.json");
-    writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
-    const service = ["--program", ledger("service.js"), "--with", founders];
-    const { command, cluster } = await up("--replicas", "3", "--dir", dir, ...service);
-    const run = promisify(execFile);
-    const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
-    expect(stdout).toContain("bob has 30");
-    command.child.kill("SIGINT");
-    await ctrlC(command);
-    expect(readdirSync(cluster.directory)).toContain("genesis.json");
-  },
-);
+test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", {
+  tags: ["soak"],
+}, async () => {
+  const dir = join(folder, "cluster");
+  const key = join(folder, "issuer.key");
+  const founders = join(folder, "founders.json");
+  writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
+  const service = ["--program", ledger("service.js"), "--with", founders];
+  const { command, cluster } = await up("--replicas", "3", "--dir", dir, ...service);
+  const run = promisify(execFile);
+  const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
+  expect(stdout).toContain("bob has 30");
+  command.child.kill("SIGINT");
+  await ctrlC(command);
+  expect(readdirSync(cluster.directory)).toContain("genesis.json");
+});
 
 test("no replica outlives an up that is killed", async () => {
   const { command, cluster } = await up("--replicas", "3", "--dir", join(folder, "cluster"));
@@ -155,7 +152,7 @@ test("no replica outlives an up that is killed", async () => {
   await until("no process is left", () => processesWith(cluster.directory).length === 0);
 });
 
-test.runIf(isSampled(2))("up reports a port in use in one line, and leaves nothing behind", async () => {
+test("up reports a port in use in one line, and leaves nothing behind", { tags: ["soak"] }, async () => {
   const dir = join(folder, "cluster");
   expect((await destiny("init", "--replicas", "3", "--dir", dir)).code).toBe(0);
   const port = readGenesis(join(dir, "genesis.json")).replicas[1]?.client.port;

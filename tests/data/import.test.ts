@@ -1,10 +1,9 @@
-// The tests share one cluster, and run in their order. DESTINY_IMPORT_ROWS sets the size of the first.
+// The tests share one cluster, and run in their order.
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { createClientKey } from "@destiny/node/configuration/key-files";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type Connection, connect, openIssuer } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -12,7 +11,7 @@ import { Command, destiny } from "../support/command.ts";
 import entries from "../support/services/entries-service.ts";
 import { until } from "../support/until.ts";
 
-const ROWS = Number(process.env["DESTINY_IMPORT_ROWS"] ?? (IS_FULL_RUN ? 1_000_000 : 12_000));
+const ROWS = 12_000;
 const MILLIS_MAX = 180_000 + ROWS;
 const folder = mkdtempSync(join(tmpdir(), "destiny-import-"));
 const pathOf = (name: string): string => join(folder, name);
@@ -135,24 +134,23 @@ test("a colleague with another key and folder must choose, and imports only the 
   await expectEntries(count + 1);
 });
 
-test.runIf(IS_FULL_RUN)(
-  "an import stops without room for keys, and does not continue once its keys are deleted",
-  async () => {
-    const limit = async (size: string) =>
-      expect(await destiny("quota", "--idempotency", size, "--dir", directory)).toMatchObject({ code: 0 });
-    const errorOf = async (file: string) => (await start(file, "--command", "addAll").end()).stderr;
-    const { count } = await entries(db).totals();
-    const saved = JSON.parse(readFileSync(pathOf("rows.refused.csv.import.json"), "utf8"));
-    copyFileSync(pathOf("rows.refused.csv"), pathOf("late.csv"));
-    writeFileSync(pathOf("late.csv.import.json"), JSON.stringify({ ...saved, settled: 0, open: [2, 2] }));
-    await limit("0");
-    await until(
-      "the keys are deleted",
-      async () => (await cluster.status(0)).quota?.storage?.idempotency.bytes === 0,
-    );
-    expect(await errorOf("late.csv")).toContain("no room for further idempotency keys");
-    await limit("1GiB");
-    expect(await errorOf("late.csv")).toMatch(/no longer has .* rows 2 to 2 may have executed/);
-    await expectEntries(count);
-  },
-);
+test("an import stops without room for keys, and does not continue once its keys are deleted", {
+  tags: ["soak"],
+}, async () => {
+  const limit = async (size: string) =>
+    expect(await destiny("quota", "--idempotency", size, "--dir", directory)).toMatchObject({ code: 0 });
+  const errorOf = async (file: string) => (await start(file, "--command", "addAll").end()).stderr;
+  const { count } = await entries(db).totals();
+  const saved = JSON.parse(readFileSync(pathOf("rows.refused.csv.import.json"), "utf8"));
+  copyFileSync(pathOf("rows.refused.csv"), pathOf("late.csv"));
+  writeFileSync(pathOf("late.csv.import.json"), JSON.stringify({ ...saved, settled: 0, open: [2, 2] }));
+  await limit("0");
+  await until(
+    "the keys are deleted",
+    async () => (await cluster.status(0)).quota?.storage?.idempotency.bytes === 0,
+  );
+  expect(await errorOf("late.csv")).toContain("no room for further idempotency keys");
+  await limit("1GiB");
+  expect(await errorOf("late.csv")).toMatch(/no longer has .* rows 2 to 2 may have executed/);
+  await expectEntries(count);
+});

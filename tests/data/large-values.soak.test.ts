@@ -3,7 +3,6 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3 } from "etcd3";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -87,7 +86,7 @@ test("a replica that was away fetches large values with the state, and has them 
   await cluster.converged();
 });
 
-test.runIf(IS_FULL_RUN)("a history with large values passes the audit", async () => {
+test("a history with large values passes the audit", async () => {
   const { directory } = cluster.local;
   const out = join(directory, "..", "history");
   const file = join(directory, "client.json");
@@ -95,7 +94,7 @@ test.runIf(IS_FULL_RUN)("a history with large values passes the audit", async ()
   await succeeds("audit", out, "--connect", file);
 });
 
-test.runIf(IS_FULL_RUN)("a cluster that is made from an export has the large values", async () => {
+test("a cluster that is made from an export has the large values", async () => {
   const { directory } = cluster.local;
   const file = join(directory, "..", "export");
   const next = join(directory, "..", "restored");

@@ -1,6 +1,5 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import Sqlite from "libsql";
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from "vitest";
@@ -16,8 +15,8 @@ import { checkConsistency, numbersTo, sizesOf } from "../../lab/benchmarks/order
 import { destiny } from "../support/command.ts";
 import { pause, until } from "../support/until.ts";
 
-const SIZES = sizesOf(1, IS_FULL_RUN ? 0.05 : 0.002);
-const ROUNDS = IS_FULL_RUN ? 5 : 1;
+const SIZES = sizesOf(1, 0.05);
+const ROUNDS = 5;
 const STATES_EACH_STEP = 4;
 
 let postgres: PostgresCluster;

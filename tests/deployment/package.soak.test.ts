@@ -208,28 +208,6 @@ test.each([
 );
 
 test(
-  "programs of the first release find their imports, as the manual says",
-  async () => {
-    const packages = ["core", "crypto", "client", "node"].map((name) => `./node_modules/destiny/lib/${name}`);
-    await run(installed, "npm", "install", ...packages);
-    const imports = [
-      ...["client/client", "client/cluster-description", "client/key-value-client", "client/service-client"],
-      ...[
-        "client/verify-reply",
-        "client/errors",
-        "client/open-proof-verifier",
-        "core/service/define-service",
-        "node/process/replica-program",
-      ],
-      ...["node/cluster/local-cluster", "node/configuration/init-cluster"],
-    ];
-    const program = imports.map((path) => `await import("@destiny/${path}");`).join("\n");
-    await run(installed, process.execPath, "--input-type=module", "--eval", program);
-  },
-  HANG_MILLIS,
-);
-
-test(
   "the repository's git address gives the same package",
   async () => {
     const path = join(folder, "from-git");

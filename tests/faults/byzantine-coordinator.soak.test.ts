@@ -8,7 +8,6 @@ import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import type { CertifyOutcome } from "@destiny/signer/counters/request";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CLUSTER_SIZE, LAST, OTHERS, TestCluster } from "../support/clusters/test-cluster.ts";
 import { openMesh } from "../support/faults/byzantine-peer.ts";
@@ -74,19 +73,16 @@ test("a batch shown to the O-primary alone is fetched by all others, and the ord
   await cluster.converged();
 });
 
-test.runIf(IS_FULL_RUN)(
-  "a malformed batch is refused by all, is never ordered, and delays no other coordinator",
-  async () => {
-    mesh.broadcast(await prepare(1, Value.of(randomBytes(500), digestOf)));
-    await until("all have refused it", async () => {
-      const { "bad-value": count = 0 } = await cluster.refusals(BYZANTINE);
-      return count >= HONEST.length;
-    });
-    await load.more(200);
-    await load.stop();
-    await cluster.converged();
-  },
-);
+test("a malformed batch is refused by all, is never ordered, and delays no other coordinator", async () => {
+  mesh.broadcast(await prepare(1, Value.of(randomBytes(500), digestOf)));
+  await until("all have refused it", async () => {
+    const { "bad-value": count = 0 } = await cluster.refusals(BYZANTINE);
+    return count >= HONEST.length;
+  });
+  await load.more(200);
+  await load.stop();
+  await cluster.converged();
+});
 
 test("a batch with a request that its client did not sign is refused by all, and delays no other coordinator", async () => {
   const { key } = keyOf(cluster.seedAt(0));

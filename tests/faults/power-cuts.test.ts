@@ -1,11 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { randomInt } from "node:crypto";
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { Random } from "@destiny/core/kernel/random";
 import { afterEach, expect, test, vi } from "vitest";
-import { CLUSTER_SIZE, TestCluster } from "../support/clusters/test-cluster.ts";
+import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { endOfLog, expectSoundCounters, storeOf } from "../support/clusters/written-log.ts";
 import { Load } from "../support/load/load.ts";
 import { pause, until } from "../support/until.ts";
@@ -13,8 +12,8 @@ import { pause, until } from "../support/until.ts";
 const POWER_CUT = new URL("../support/faults/power-cut.mjs", import.meta.url).href;
 const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --import=${POWER_CUT}`;
 const WRITTEN_SECTORS = ["all but the last", "all but the first", "all but a middle one"];
-const ROUNDS = IS_FULL_RUN ? 5 : 1;
 
+const random = new Random(Number(process.env["DESTINY_TEST_SEED"] ?? 1));
 let cluster: TestCluster;
 let ids: ReplicaId[];
 
@@ -24,28 +23,27 @@ async function start(threads: number): Promise<void> {
   vi.stubEnv("DESTINY_THREADS", `${threads}`);
   // Unlike the command line, this variable also reaches the threads.
   vi.stubEnv("NODE_OPTIONS", NODE_OPTIONS);
-  cluster = await TestCluster.start({ replicas: CLUSTER_SIZE });
+  cluster = await TestCluster.start({ replicas: 3 });
   ids = [...cluster.local.processes.keys()];
 }
 
-test.runIf(IS_FULL_RUN)(
-  "SIGKILL of one replica and its restart under load loses no acknowledged write",
-  async () => {
-    await start(3);
-    const load = await Load.start(cluster);
-    await load.more(300);
-    await cluster.local.kill(2);
-    await load.more(100);
-    await cluster.local.startReplica(2);
-    await load.more(100);
-    await load.sealed();
-    await load.stop();
-    expect(load.failures).toEqual([]);
-    const { checkpoint } = await cluster.converged();
-    expect(checkpoint.seq).toBeGreaterThan(0);
-    expect(await load.verify()).toBeGreaterThan(500);
-  },
-);
+test("SIGKILL of one replica and its restart under load loses no acknowledged write", {
+  tags: ["soak"],
+}, async () => {
+  await start(3);
+  const load = await Load.start(cluster);
+  await load.more(300);
+  await cluster.local.kill(2);
+  await load.more(100);
+  await cluster.local.startReplica(2);
+  await load.more(100);
+  await load.sealed();
+  await load.stop();
+  expect(load.failures).toEqual([]);
+  const { checkpoint } = await cluster.converged();
+  expect(checkpoint.seq).toBeGreaterThan(0);
+  expect(await load.verify()).toBeGreaterThan(500);
+});
 
 // Each of the large values makes a group of the log that another thread writes.
 test.each([
@@ -57,23 +55,20 @@ test.each([
     await start(threads);
     const load = await Load.start(cluster, { valueBytes, pipeline });
     await load.more(2 * puts);
-    for (let round = 0; round < ROUNDS; round += 1) {
-      for (const harm of [() => pause(randomInt(200)), () => cutPower(round), fillDisks]) {
-        await harm();
-        await killAll();
-        await Promise.all(ids.map((id) => cluster.local.startReplica(id)));
-        await load.more(puts, 60_000);
-      }
+    for (const harm of [() => pause(random.below(200)), cutPower, fillDisks]) {
+      await harm();
+      await killAll();
+      await Promise.all(ids.map((id) => cluster.local.startReplica(id)));
+      await load.more(puts, 60_000);
     }
     await load.sealed();
     await load.stop();
     expect(load.failures).toEqual([]);
     await cluster.converged();
-    expect(await load.verify()).toBeGreaterThan((2 + 3 * ROUNDS) * puts);
+    expect(await load.verify()).toBeGreaterThan(5 * puts);
     await Promise.all(ids.map((id) => cluster.local.stopReplica(id)));
     expectSoundCounters(cluster);
   },
-  ROUNDS * 180_000,
 );
 
 async function killAll(): Promise<void> {
@@ -84,9 +79,10 @@ async function killAll(): Promise<void> {
 }
 
 /** Tears the next group of each log. A minority may have nothing more to write once the others have stopped. */
-async function cutPower(round: number): Promise<void> {
+async function cutPower(): Promise<void> {
+  const first = random.below(3);
   const orderOf = (id: ReplicaId): string => join(storeOf(cluster, id), "power-cut");
-  for (const id of ids) writeFileSync(orderOf(id), WRITTEN_SECTORS[(id + round) % 3] ?? "");
+  for (const id of ids) writeFileSync(orderOf(id), WRITTEN_SECTORS[(id + first) % 3] ?? "");
   const torn = (): number => ids.filter((id) => existsSync(`${orderOf(id)}.done`)).length;
   await until("a majority has torn a group", () => 2 * torn() > cluster.n);
 }
@@ -94,7 +90,7 @@ async function cutPower(round: number): Promise<void> {
 /** Lets no file grow beyond a place in the log's next groups. The replicas must stop by themselves, and say why. */
 async function fillDisks(): Promise<void> {
   for (const id of ids) {
-    const bytes = Math.max(100_000, endOfLog(cluster, id) + randomInt(20_000, 40_000));
+    const bytes = Math.max(100_000, endOfLog(cluster, id) + 20_000 + random.below(20_000));
     execFileSync("prlimit", ["--pid", `${cluster.pid(id)}`, `--fsize=${bytes}`]);
   }
   await until("a majority has stopped", () => 2 * cluster.local.processes.size < cluster.n);

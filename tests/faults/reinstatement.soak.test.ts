@@ -1,5 +1,4 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, expect, test } from "vitest";
 import { CLUSTER_SIZE, LAST } from "../support/clusters/test-cluster.ts";
 import { FaultScene } from "../support/faults/fault-scene.ts";
@@ -58,7 +57,7 @@ test("a coordinator that is stopped for longer than it may be silent loses its r
 });
 
 // Its clients are gone at once, as their connections are: there may be nothing that anybody waits for in its instance.
-test.runIf(IS_FULL_RUN)("a coordinator that was killed has its role again after its restart", async () => {
+test("a coordinator that was killed has its role again after its restart", async () => {
   scene = await FaultScene.start("destiny", CLUSTER_SIZE);
   await scene.strike("a coordinator is killed", () => scene.kill(COORDINATOR));
   await pause(SUSPENDED_MILLIS);
@@ -68,19 +67,16 @@ test.runIf(IS_FULL_RUN)("a coordinator that was killed has its role again after 
   await scene.settle();
 });
 
-test.runIf(IS_FULL_RUN)(
-  "a primary of the order that is stopped for longer than it may be silent is replaced, and follows again",
-  async () => {
-    scene = await FaultScene.start("destiny", CLUSTER_SIZE);
-    const { primary, view } = await scene.order();
-    await scene.strike("the primary of the order is suspended", async () => scene.cluster.suspend(primary));
-    await pause(SUSPENDED_MILLIS);
-    await scene.strike("it goes on", async () => scene.cluster.resume(primary));
-    await until("it follows in the view that replaced it", async () => {
-      const { instances } = await scene.cluster.status(primary);
-      return (instances.at(-1)?.view ?? 0) > view;
-    });
-    await atHome(primary);
-    await scene.settle();
-  },
-);
+test("a primary of the order that is stopped for longer than it may be silent is replaced, and follows again", async () => {
+  scene = await FaultScene.start("destiny", CLUSTER_SIZE);
+  const { primary, view } = await scene.order();
+  await scene.strike("the primary of the order is suspended", async () => scene.cluster.suspend(primary));
+  await pause(SUSPENDED_MILLIS);
+  await scene.strike("it goes on", async () => scene.cluster.resume(primary));
+  await until("it follows in the view that replaced it", async () => {
+    const { instances } = await scene.cluster.status(primary);
+    return (instances.at(-1)?.view ?? 0) > view;
+  });
+  await atHome(primary);
+  await scene.settle();
+});

@@ -1,20 +1,21 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { afterEach, beforeEach, expect, test } from "vitest";
-import { CLUSTER_SIZE, LAST, OTHERS, TestCluster } from "../support/clusters/test-cluster.ts";
+import { afterAll, beforeAll, expect, test } from "vitest";
+import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { Load } from "../support/load/load.ts";
 import { until } from "../support/until.ts";
 
 /** History so small that it holds a few slots only: 64 KiB. */
 const HISTORY_BYTES = 65_536;
-const LATE: ReplicaId = LAST;
+const LATE: ReplicaId = 3;
+const OTHERS: readonly ReplicaId[] = [0, 1, 2];
 
 let cluster: TestCluster;
 
 /** Replicas that hardly keep any history for those who come late. */
-beforeEach(async () => {
-  cluster = await TestCluster.make({ replicas: CLUSTER_SIZE, checkpointPeriod: 16 });
+beforeAll(async () => {
+  cluster = await TestCluster.make({ protocol: "dqpbft", replicas: 4, checkpointPeriod: 16 });
   for (const id of cluster.local.genesis.replicas.keys()) {
     const path = join(cluster.local.replicaDirectory(id), "replica.json");
     const settings = JSON.parse(readFileSync(path, "utf8"));
@@ -23,7 +24,7 @@ beforeEach(async () => {
   }
   await cluster.local.start();
 });
-afterEach(() => cluster.close());
+afterAll(() => cluster.close());
 
 /** The late replica is killed, and the others go on until their history does not reach back any more. */
 async function leaveBehind(load: Load): Promise<void> {

@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
@@ -15,7 +14,7 @@ const OPENS_PORT = `import { once } from "node:events";
   await once(server, "listening");
   process.env.OWN_PORT ??= server.address().port;`;
 
-test.for(IS_FULL_RUN ? [false, true] : [true])(
+test.for([false, true])(
   "an edit of the founding version runs at once, but beside a later version only after the upgrade (port: %s)",
   {
     timeout: 240_000,

@@ -14,7 +14,6 @@ import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { digestOfProgram } from "@destiny/runtime/loading/program-digest";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { FoundingBed } from "@destiny/testkit/node/founding-bed";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect, defineService } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
@@ -167,27 +166,26 @@ test("a founder whose program differs can neither accept the genesis nor start, 
   expect(await destiny("accept", at("open/genesis.json"), ...second)).toMatchObject({ code: 0 });
 });
 
-test.runIf(IS_FULL_RUN)(
-  "init --pin-program needs a program, and keeps a replica from starting with another",
-  async () => {
-    const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
-    expect(await destiny(...init)).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining("needs a program"),
-    });
-    const { stdout } = await destiny(...init, "--program", at("ledger.ts"), "--with", at("balances.json"));
-    const digest = digestOfProgram(at("ledger.ts"));
-    expect(stdout).toContain(`only with the program that has the digest ${digest}`);
-    expect(
-      await destiny("start", "--config", at("pinned/replica-0"), "--program", at("edited.ts")),
-    ).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining(`the program with the digest ${digest}`),
-    });
-  },
-);
+test("init --pin-program needs a program, and keeps a replica from starting with another", {
+  tags: ["soak"],
+}, async () => {
+  const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
+  expect(await destiny(...init)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("needs a program"),
+  });
+  const { stdout } = await destiny(...init, "--program", at("ledger.ts"), "--with", at("balances.json"));
+  const digest = digestOfProgram(at("ledger.ts"));
+  expect(stdout).toContain(`only with the program that has the digest ${digest}`);
+  expect(
+    await destiny("start", "--config", at("pinned/replica-0"), "--program", at("edited.ts")),
+  ).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining(`the program with the digest ${digest}`),
+  });
+});
 
-test.runIf(IS_FULL_RUN)("a pinned program in CommonJS starts although it holds a lock file", async () => {
+test("a pinned program in CommonJS starts although it holds a lock file", { tags: ["soak"] }, async () => {
   writeFileSync(
     at("locking.cjs"),
     `const fs = require("node:fs");

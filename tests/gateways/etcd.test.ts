@@ -20,7 +20,6 @@ import { createClientKey } from "@destiny/node/configuration/key-files";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { issueCertificate } from "@destiny/testkit/gateway/test-certificates";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3, EtcdLockFailedError } from "etcd3";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
@@ -90,7 +89,7 @@ test("random requests get etcd's recorded answers and events", { timeout: 900_00
     lagMillis: 0,
     take: (request, answer) => expect(answer, request).toEqual(recorded.next().value),
   });
-  await history.run(IS_FULL_RUN ? RECORD.seeds : 1);
+  await history.run(RECORD.seeds);
   const seen = Object.keys(history.seen).join("\n");
   for (const outcome of [
     "txn",
@@ -308,26 +307,25 @@ test("etcd3's lock, election and software transactions work", async () => {
   expect([await client.get("from"), await client.get("to")]).toEqual(["60", "40"]);
 });
 
-test.runIf(IS_FULL_RUN)(
-  "a watch misses nothing under load while a replica dies, and a long range comes whole",
-  async () => {
-    const revisions: number[] = [];
-    const watcher = await client.watch().prefix("load/").withPreviousKV().create();
-    watcher.on("put", (kv) => revisions.push(Number(kv.mod_revision)));
-    const write = async (writer: number): Promise<void> => {
-      for (let i = 0; i < 60; i += 1) {
-        if (writer === 0 && i === 20) await cluster.local.kill(0);
-        await client.put(`load/${writer}/${i}`).value(Buffer.alloc(1_000));
-      }
-    };
-    await Promise.all(Array.from({ length: 32 }, (_, writer) => write(writer)));
-    const { header, kvs } = await client.getAll().prefix("load/").exec();
-    expect(kvs).toHaveLength(32 * 60);
-    await until("the watch has the last event", () => revisions.at(-1) === Number(header.revision));
-    expect(revisions.length).toBeGreaterThanOrEqual(kvs.length);
-    expect(revisions).toEqual(revisions.map((_, index) => (revisions[0] ?? 0) + index));
-  },
-);
+test("a watch misses nothing under load while a replica dies, and a long range comes whole", {
+  tags: ["soak"],
+}, async () => {
+  const revisions: number[] = [];
+  const watcher = await client.watch().prefix("load/").withPreviousKV().create();
+  watcher.on("put", (kv) => revisions.push(Number(kv.mod_revision)));
+  const write = async (writer: number): Promise<void> => {
+    for (let i = 0; i < 60; i += 1) {
+      if (writer === 0 && i === 20) await cluster.local.kill(0);
+      await client.put(`load/${writer}/${i}`).value(Buffer.alloc(1_000));
+    }
+  };
+  await Promise.all(Array.from({ length: 32 }, (_, writer) => write(writer)));
+  const { header, kvs } = await client.getAll().prefix("load/").exec();
+  expect(kvs).toHaveLength(32 * 60);
+  await until("the watch has the last event", () => revisions.at(-1) === Number(header.revision));
+  expect(revisions.length).toBeGreaterThanOrEqual(kvs.length);
+  expect(revisions).toEqual(revisions.map((_, index) => (revisions[0] ?? 0) + index));
+});
 
 test("gRPC and HTTPS need a client certificate at a gateway with TLS, which reloads its changed files", async () => {
   const cwd = cluster.local.directory;

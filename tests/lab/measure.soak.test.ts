@@ -1,7 +1,6 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { processesWith } from "../support/processes.ts";
@@ -72,19 +71,16 @@ test("bench prints one JSON value with the fields that every measurement has", a
   nothingLeft();
 });
 
-test.runIf(IS_FULL_RUN)(
-  "bench measures a cluster with as many slow replicas as it was asked for",
-  async () => {
-    const cluster = ["--protocol", "single-sbft", "--replicas", "7", "--slow", "1"];
-    const load = ["--clients", "2", "--duration", "0.5", "--warmup", "0", "--json"];
-    const { code, stdout } = await destiny("bench", ...cluster, ...load);
-    expect(code).toBe(0);
-    // Without slow ones, seven replicas would bear two faults.
-    expect(JSON.parse(stdout)).toMatchObject({ replicas: 7, f: 1, errors: 0, violations: 0 });
-  },
-);
+test("bench measures a cluster with as many slow replicas as it was asked for", async () => {
+  const cluster = ["--protocol", "single-sbft", "--replicas", "7", "--slow", "1"];
+  const load = ["--clients", "2", "--duration", "0.5", "--warmup", "0", "--json"];
+  const { code, stdout } = await destiny("bench", ...cluster, ...load);
+  expect(code).toBe(0);
+  // Without slow ones, seven replicas would bear two faults.
+  expect(JSON.parse(stdout)).toMatchObject({ replicas: 7, f: 1, errors: 0, violations: 0 });
+});
 
-test.runIf(IS_FULL_RUN)("Ctrl-C ends a bench early, with nothing left behind", async () => {
+test("Ctrl-C ends a bench early, with nothing left behind", async () => {
   const command = new Command(["bench", "--replicas", "3", "--clients", "3", "--duration", "600"]);
   await until("it measures", () => command.stderr.includes("measuring"));
   const { code, stdout, stderr } = await command.interrupt();

@@ -1,7 +1,6 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
-import { IS_FULL_RUN, sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { installedNode } from "../support/other-node.ts";
 
@@ -19,12 +18,9 @@ async function compare(signal: AbortSignal, ...options: string[]): Promise<[stat
 }
 
 test("no listed built-in differs between two versions of Node", { timeout: 600_000 }, async ({ signal }) => {
-  const thirds = sampleOf(["0", "1", "2"], 3);
-  const [status, output] = await compare(signal, ...(IS_FULL_RUN ? [] : ["--third", ...thirds]));
+  const [status, output] = await compare(signal);
   expect(status, output).toBe(0);
-  expect(Number(/cases of (\d+) subjects/.exec(output)?.[1]), output).toBeGreaterThan(
-    (1_000 * thirds.length) / 3,
-  );
+  expect(Number(/cases of (\d+) subjects/.exec(output)?.[1]), output).toBeGreaterThan(1_000);
 });
 
 test("at level 8, the comparison finds the URLs that differ", { timeout: 120_000 }, async ({ signal }) => {

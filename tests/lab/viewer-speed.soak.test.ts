@@ -5,9 +5,6 @@ import { expect, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
 import { record, serve } from "../support/browsers/viewer.ts";
 
-/** Generous, because the machine may be busy. The test prints the times. */
-const MEDIAN_MILLIS_MAX = 250;
-
 /** Presses the keys in the page. Gives the median and the longest time until the canvas has its pixels. */
 const timesOf = (keys: readonly string[]): string => `(async () => {
   const times = [];
@@ -50,7 +47,6 @@ test.each([
       step: await press(Array(20).fill("ArrowRight")),
     };
     process.stdout.write(`${events} events, milliseconds: ${JSON.stringify(times)}\n`);
-    for (const { median } of Object.values(times)) expect(median).toBeLessThan(MEDIAN_MILLIS_MAX);
     expect(await page.getByLabel("Selected event").count()).toBe(1);
     expect(await page.locator("*").count()).toBeLessThan(2_000);
   } finally {

@@ -6,7 +6,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { readRecording, writeRecording } from "@destiny/simulator/recording/recording-file";
-import { isSampled } from "@destiny/testkit/test-scope";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
@@ -90,7 +89,7 @@ test("shows a message's fields and the state that it changes, and steps forwards
   await address().toMatch(new RegExp(`event=${prepare.id}$`));
 });
 
-test.runIf(isSampled(0))("lists the slowest command first, and draws its chain of waits", async () => {
+test("lists the slowest command first, and draws its chain of waits", async () => {
   const commands = readRecording(run).recording.events.filter((event) => event.type === "command");
   const [slowest] = commands.sort((a, b) => (b.end ?? 0) - b.at - ((a.end ?? 0) - a.at));
   const networkPixels = (): Promise<number> =>
@@ -108,25 +107,22 @@ test.runIf(isSampled(0))("lists the slowest command first, and draws its chain o
   await expect.poll(networkPixels, PATIENCE).toBeGreaterThan(500);
 });
 
-test.runIf(isSampled(1))(
-  "a page in one file opens at the cause of a violation, whose text stays text",
-  async () => {
-    // A run with a real violation takes many seconds, so the test writes one into the header.
-    const { header, events } = readRecording(run).recording;
-    const cause = events.findLast((event) => event.type === "message" && event.kind === "Prepare")!;
-    const message = "</script><img src=x>";
-    const causes = [{ event: cause.id, text: "<b>cause</b>" }];
-    const found = { oracle: "S1", message, at: header.to, step: null, causes };
-    writeRecording(violation, { header: { ...header, violation: found }, events });
-    const out = join(folder, "page.html");
-    expect((await destiny("view", violation, "--out", out, "--export", `${out}.json`)).code).toBe(0);
-    expect(JSON.parse(readFileSync(`${out}.json`, "utf8")).traceEvents.length).toBeGreaterThan(100);
-    await page.goto(pathToFileURL(out).href);
-    expect(await page.getByRole("alert").innerText()).toContain(`${message}\n<b>cause</b>`);
-    await textOf("Selected event").toContain("Prepare: ");
-    await address().toMatch(new RegExp(`event=${cause.id}$`));
-  },
-);
+test("a page in one file opens at the cause of a violation, whose text stays text", async () => {
+  // A run with a real violation takes many seconds, so the test writes one into the header.
+  const { header, events } = readRecording(run).recording;
+  const cause = events.findLast((event) => event.type === "message" && event.kind === "Prepare")!;
+  const message = "</script><img src=x>";
+  const causes = [{ event: cause.id, text: "<b>cause</b>" }];
+  const found = { oracle: "S1", message, at: header.to, step: null, causes };
+  writeRecording(violation, { header: { ...header, violation: found }, events });
+  const out = join(folder, "page.html");
+  expect((await destiny("view", violation, "--out", out, "--export", `${out}.json`)).code).toBe(0);
+  expect(JSON.parse(readFileSync(`${out}.json`, "utf8")).traceEvents.length).toBeGreaterThan(100);
+  await page.goto(pathToFileURL(out).href);
+  expect(await page.getByRole("alert").innerText()).toContain(`${message}\n<b>cause</b>`);
+  await textOf("Selected event").toContain("Prepare: ");
+  await address().toMatch(new RegExp(`event=${cause.id}$`));
+});
 
 test("refuses another host name, and a file that is no trace", async () => {
   const status = await new Promise((resolve) => {

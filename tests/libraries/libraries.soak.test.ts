@@ -5,7 +5,7 @@ import { beforeAll, expect, test } from "vitest";
 import { downloadEnvironment } from "../support/download-environment.ts";
 import { run } from "../support/shell.ts";
 
-const FOLDER = fileURLToPath(new URL("libraries", import.meta.url));
+const FOLDER = fileURLToPath(new URL("project", import.meta.url));
 const HANG_MILLIS = 900_000;
 
 beforeAll(async () => {

@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import Sqlite from "libsql";
 import { expect, test } from "vitest";
 import { shownIn } from "../support/manual/manual-blocks.ts";
@@ -63,20 +62,17 @@ test("the page on data prints what it shows, and its CSV of rows can be imported
     );
 });
 
-test.runIf(IS_FULL_RUN)(
-  "any rows come back from CSV with equal values, and a closed pipe ends a list",
-  async () => {
-    const project = new ManualProject();
-    await project.type("destiny up --program customers.ts --dir cluster");
-    project.write("more.jsonl", ROWS.map((row) => JSON.stringify(row)).join("\n"));
-    await project.run("destiny import more.jsonl --command add --dir cluster");
-    await project.run("destiny export --dir cluster --out backup.destiny");
-    const rows = "destiny rows backup.destiny customers --dir cluster --program customers.ts --key id";
-    await project.run(`${rows} --format csv > all.csv`);
-    expect(await importedFrom(project, "all.csv")).toEqual(ROWS);
+test("any rows come back from CSV with equal values, and a closed pipe ends a list", async () => {
+  const project = new ManualProject();
+  await project.type("destiny up --program customers.ts --dir cluster");
+  project.write("more.jsonl", ROWS.map((row) => JSON.stringify(row)).join("\n"));
+  await project.run("destiny import more.jsonl --command add --dir cluster");
+  await project.run("destiny export --dir cluster --out backup.destiny");
+  const rows = "destiny rows backup.destiny customers --dir cluster --program customers.ts --key id";
+  await project.run(`${rows} --format csv > all.csv`);
+  expect(await importedFrom(project, "all.csv")).toEqual(ROWS);
 
-    const lines = (await project.run(`(${rows} || echo failed >&2) | head -8`)).trim().split("\n");
-    expect(lines).toHaveLength(8);
-    expect(lines.at(-1)).toContain(String.raw`a\u001b[2J\u202e`);
-  },
-);
+  const lines = (await project.run(`(${rows} || echo failed >&2) | head -8`)).trim().split("\n");
+  expect(lines).toHaveLength(8);
+  expect(lines.at(-1)).toContain(String.raw`a\u001b[2J\u202e`);
+});

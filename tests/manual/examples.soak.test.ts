@@ -2,7 +2,6 @@ import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 
 const run = promisify(execFile);
@@ -15,7 +14,7 @@ function printedByReadme(example: string): string {
   return output ?? `examples/README.md does not say what ${example} prints`;
 }
 
-test.each(sampleOf(["accounts", "key-value", "ledger"], 3))(
+test.each(["accounts", "key-value", "ledger"])(
   "the %s example prints what its README says",
   async (example) => {
     const program = fileURLToPath(new URL(`../../examples/dist/${example}/run.js`, import.meta.url));

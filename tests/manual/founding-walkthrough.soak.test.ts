@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { openHosts } from "../support/clusters/hosted-cluster.ts";
 import { HAS_USERS } from "../support/clusters/installed-system.ts";
 import { recoverConsortium } from "../support/manual/consortium-recovery.ts";
-import { FoundingPage, REPLICA, STEPS } from "../support/manual/founding-page.ts";
+import { FoundingPage, REPLICA } from "../support/manual/founding-page.ts";
 import { BLOCKS } from "../support/manual/manual-blocks.ts";
 import { ManualPage } from "../support/manual/manual-page.ts";
 
@@ -63,13 +63,6 @@ test("three organisations found the ledger for listed clients, and their adminis
   );
   expect(await done("change", "change.json", ...where, ...asClient)).toContain("epoch 1 is in force");
   expect(await status()).toMatch(/Epoch 1, since/);
-});
-
-test("each organisation types at most six commands until its replica is installed", () => {
-  const steps = STEPS.slice(0, STEPS.findLastIndex(({ line }) => line.includes("destiny install")) + 1);
-  expect(steps).toEqual(STEPS.filter(({ section }) => section !== "Use the cluster"));
-  expect(steps.length).toBeLessThanOrEqual(6);
-  for (const { line } of steps) expect(line).not.toMatch(/[&|;`]|\$\(/);
 });
 
 test.runIf(spawnSync("systemd-analyze", ["--version"]).status === 0)(

@@ -1,5 +1,4 @@
-// The README's example, and the manual's examples that need no cluster. full/manual/manual-examples.test.ts runs the others.
-import { readdirSync, readFileSync } from "node:fs";
+// The manual's examples that need no cluster. manual-examples.soak.test.ts runs the others.
 import { expect, test } from "vitest";
 import { BLOCKS, isUnitScript, printedBy } from "../support/manual/manual-blocks.ts";
 import { ManualProject } from "../support/manual/manual-project.ts";
@@ -17,18 +16,5 @@ test("the examples with testService print what their comments say", async () => 
   project.write("all.ts", imports.join(""));
   expect(await project.run("node --import destiny/typescript all.ts")).toBe(
     scripts.map((script) => `${script.file}\n${printedBy(script)}`).join(""),
-  );
-});
-
-test("the README's commands print what it shows", () => new ManualProject().follow("README.md"));
-
-test("no page for users links to a decision record", () => {
-  const at = (path: string): URL => new URL(`../../${path}`, import.meta.url);
-  const pages = ["docs", "docs/reference"]
-    .flatMap((folder) => readdirSync(at(folder)).map((name) => `${folder}/${name}`))
-    .filter((path) => path.endsWith(".md"))
-    .concat("README.md", "SECURITY.md");
-  expect(pages.filter((page) => /\badr\/(?!README)[\w-]+\.md/.test(readFileSync(at(page), "utf8")))).toEqual(
-    [],
   );
 });

@@ -1,6 +1,5 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type Connection, connect, verifyReceipt } from "destiny";
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
@@ -100,8 +99,7 @@ test.for(SAMPLES)("the receipts of $name hold for the first and the newest clien
       expect(await verifyReceipt(read(file), at(cluster))).toMatchObject(expected);
 });
 
-// A normal run opens the service and restores the store.
-test.for(IS_FULL_RUN ? SAMPLES : SAMPLES.slice(1))(
+test.for(SAMPLES)(
   "$name opens whole, and its history continues",
   async ({ name, check, service, program }) => {
     const { history, first } = contents[name];
@@ -117,23 +115,20 @@ test.for(IS_FULL_RUN ? SAMPLES : SAMPLES.slice(1))(
   },
 );
 
-test.for(IS_FULL_RUN ? SAMPLES : SAMPLES.slice(0, 1))(
-  "the export of $name is restored whole",
-  async ({ name, check, service, program }) => {
-    const { export: exported, first } = contents[name];
-    const restored = at(`restored-${name}`);
-    await done(
-      "init",
-      "--from",
-      at(exported.file),
-      "--cluster",
-      at(first),
-      ...program,
-      "-n",
-      "3",
-      "--dir",
-      restored,
-    );
-    await withCluster(restored, service, () => check(restored, exported));
-  },
-);
+test.for(SAMPLES)("the export of $name is restored whole", async ({ name, check, service, program }) => {
+  const { export: exported, first } = contents[name];
+  const restored = at(`restored-${name}`);
+  await done(
+    "init",
+    "--from",
+    at(exported.file),
+    "--cluster",
+    at(first),
+    ...program,
+    "-n",
+    "3",
+    "--dir",
+    restored,
+  );
+  await withCluster(restored, service, () => check(restored, exported));
+});

@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { verifyReceipt } from "destiny";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
@@ -109,12 +108,9 @@ async function checkOrders(directory: string, expected: { orders: Record<string,
   expect(priced).toEqual(["c1"]);
 }
 
-const STORES = [
+const SAMPLES = [
   { ...v4, name: STORE, check: checkStore, service: undefined },
   { ...v5, name: STORE, check: checkShares, service: undefined },
-];
-const SAMPLES = [
-  ...STORES,
   { ...v4, name: TASKS, check: checkTasks, service: v4.at("tasks.mjs") },
   { ...v5, name: ORDERS, check: checkOrders, service: v5.at("orders.mjs") },
 ];
@@ -129,8 +125,8 @@ test.for(SAMPLES)(
   },
 );
 
-test.for(IS_FULL_RUN ? SAMPLES : STORES)(
-  "$name of $version opens whole, and in a full run its history continues",
+test.for(SAMPLES)(
+  "$name of $version opens whole, and its history continues",
   async ({ name, check, service, version, at, contents }) => {
     const { history, first, signer } = contents[name];
     const key = version === v5.version ? ["--key", at(`${name}/admin.key`)] : [];
@@ -141,20 +137,18 @@ test.for(IS_FULL_RUN ? SAMPLES : STORES)(
     }
     await withCluster(at(name), service, async () => {
       await check(at(name), contents[name]);
-      if (IS_FULL_RUN)
-        await done(
-          "follow",
-          "--dir",
-          at(name),
-          "--out",
-          at(history.folder),
-          ...key,
-          "--once",
-          "--deadline",
-          "120",
-        );
+      await done(
+        "follow",
+        "--dir",
+        at(name),
+        "--out",
+        at(history.folder),
+        ...key,
+        "--once",
+        "--deadline",
+        "120",
+      );
     });
-    if (!IS_FULL_RUN) return;
     const audit = JSON.parse(
       await done("audit", at(history.folder), "--connect", at(first), ...programOf(service), "--json"),
     );
@@ -162,8 +156,9 @@ test.for(IS_FULL_RUN ? SAMPLES : STORES)(
   },
 );
 
-test.runIf(IS_FULL_RUN).for(SAMPLES)(
+test.for(SAMPLES)(
   "the export of $name of $version is restored whole",
+  { tags: ["soak"] },
   async ({ name, check, service, version, at, contents }) => {
     const exported = contents[name].export;
     const restored = at(`restored-${name}`);
@@ -174,38 +169,37 @@ test.runIf(IS_FULL_RUN).for(SAMPLES)(
   },
 );
 
-test.runIf(IS_FULL_RUN)(
-  "a gateway repeats the saved answers to idempotency keys, and reads etcd's old revisions",
-  async () => {
-    const { idempotency, etcd } = v4.contents[STORE];
-    const http = "127.0.0.1:22090";
-    const hosts = "127.0.0.1:22091";
-    // The saved keys expire, so the gateway's clock starts when they were saved.
-    const clock = `data:text/javascript,Date.now=()=>${idempotency.at}+Math.ceil(performance.now())`;
-    await withCluster(v4.at(STORE), undefined, async () => {
-      const gateway = new Program(v4.folder, [
-        ...[process.execPath, "--import", clock, join(CURRENT, "packages/cli/dist/main.js"), "gateway"],
-        ...["--dir", STORE, "--key", "org.key", "--listen", http, "--etcd", hosts, "--deadline", "120"],
-      ]);
-      onTestFinished(() => void gateway.child.kill("SIGKILL"));
-      await until(
-        "the gateway is ready",
-        async () => gateway.output.includes(hosts) && (await fetch(`http://${http}/readyz`)).ok,
-        HANG_MILLIS,
-      );
-      for (const saved of idempotency.requests) {
-        const answer = await fetch(`http://${http}${saved.path}`, saved);
-        const isReplayed = answer.headers.has("idempotent-replayed");
-        expect([answer.status, isReplayed]).toEqual([saved.status, saved.code === undefined]);
-        if (saved.text !== undefined) expect(await answer.text()).toBe(saved.text);
-      }
-      const client = new Etcd3({ hosts });
-      onTestFinished(() => client.close());
-      for (const [revision, entries] of Object.entries<[string, string][]>(etcd.states))
-        expect(await client.getAll().revision(revision).strings()).toMatchObject(Object.fromEntries(entries));
-    });
-  },
-);
+test("a gateway repeats the saved answers to idempotency keys, and reads etcd's old revisions", {
+  tags: ["soak"],
+}, async () => {
+  const { idempotency, etcd } = v4.contents[STORE];
+  const http = "127.0.0.1:22090";
+  const hosts = "127.0.0.1:22091";
+  // The saved keys expire, so the gateway's clock starts when they were saved.
+  const clock = `data:text/javascript,Date.now=()=>${idempotency.at}+Math.ceil(performance.now())`;
+  await withCluster(v4.at(STORE), undefined, async () => {
+    const gateway = new Program(v4.folder, [
+      ...[process.execPath, "--import", clock, join(CURRENT, "packages/cli/dist/main.js"), "gateway"],
+      ...["--dir", STORE, "--key", "org.key", "--listen", http, "--etcd", hosts, "--deadline", "120"],
+    ]);
+    onTestFinished(() => void gateway.child.kill("SIGKILL"));
+    await until(
+      "the gateway is ready",
+      async () => gateway.output.includes(hosts) && (await fetch(`http://${http}/readyz`)).ok,
+      HANG_MILLIS,
+    );
+    for (const saved of idempotency.requests) {
+      const answer = await fetch(`http://${http}${saved.path}`, saved);
+      const isReplayed = answer.headers.has("idempotent-replayed");
+      expect([answer.status, isReplayed]).toEqual([saved.status, saved.code === undefined]);
+      if (saved.text !== undefined) expect(await answer.text()).toBe(saved.text);
+    }
+    const client = new Etcd3({ hosts });
+    onTestFinished(() => client.close());
+    for (const [revision, entries] of Object.entries<[string, string][]>(etcd.states))
+      expect(await client.getAll().revision(revision).strings()).toMatchObject(Object.fromEntries(entries));
+  });
+});
 
 async function checkEtcd(hosts: string): Promise<void> {
   const { states, leases, deletion } = v5.contents[STORE];
@@ -231,32 +225,23 @@ async function checkEtcd(hosts: string): Promise<void> {
     });
 }
 
-test.runIf(IS_FULL_RUN)(
-  "a gateway finds etcd's old revisions, the leases and the idempotency keys",
-  async () => {
-    const { idempotency } = v5.contents[STORE];
-    const hosts = "127.0.0.1:25881";
-    await withCluster(v5.at(STORE), undefined, async () => {
-      const keys = ["--key", v5.at("org.key"), "--former-key", v5.at("former.key")];
-      const gateway = await startGateway(
-        "--dir",
-        v5.at(STORE),
-        ...keys,
-        "--etcd",
-        hosts,
-        "--deadline",
-        "120",
-      );
-      onTestFinished(() => void gateway.command.child.kill("SIGKILL"));
-      await untilReady(gateway);
-      await until("etcd's port is open", () => gateway.command.stdout.includes(hosts), HANG_MILLIS);
-      await checkEtcd(hosts);
-      // The replicas keep an idempotency key for a week.
-      for (const saved of Date.now() < idempotency.until ? idempotency.requests : []) {
-        const answer = await fetch(`${gateway.url}${saved.path}`, saved);
-        expect([answer.status, answer.headers.has("idempotent-replayed")]).toEqual([saved.status, true]);
-        if (saved.text !== undefined) expect(await answer.text()).toBe(saved.text);
-      }
-    });
-  },
-);
+test("a gateway finds etcd's old revisions, the leases and the idempotency keys", {
+  tags: ["soak"],
+}, async () => {
+  const { idempotency } = v5.contents[STORE];
+  const hosts = "127.0.0.1:25881";
+  await withCluster(v5.at(STORE), undefined, async () => {
+    const keys = ["--key", v5.at("org.key"), "--former-key", v5.at("former.key")];
+    const gateway = await startGateway("--dir", v5.at(STORE), ...keys, "--etcd", hosts, "--deadline", "120");
+    onTestFinished(() => void gateway.command.child.kill("SIGKILL"));
+    await untilReady(gateway);
+    await until("etcd's port is open", () => gateway.command.stdout.includes(hosts), HANG_MILLIS);
+    await checkEtcd(hosts);
+    // The replicas keep an idempotency key for a week.
+    for (const saved of Date.now() < idempotency.until ? idempotency.requests : []) {
+      const answer = await fetch(`${gateway.url}${saved.path}`, saved);
+      expect([answer.status, answer.headers.has("idempotent-replayed")]).toEqual([saved.status, true]);
+      if (saved.text !== undefined) expect(await answer.text()).toBe(saved.text);
+    }
+  });
+});

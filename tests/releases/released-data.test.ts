@@ -1,6 +1,5 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { type Connection, connect, verifyProof } from "destiny";
 import { expect, test } from "vitest";
 import { LOAD_KEYS, samplesOf, withCluster } from "../support/releases/released-samples.ts";
@@ -29,14 +28,11 @@ async function readStore(
 
 const IN_BOTH = { alpha: "second", empty: "", "schlüssel mit ä": "value of schlüssel mit ä" };
 
-test.for(sampleOf(["destiny-3", "dqpbft-4"], 2))(
-  "the store %s of version 0.1.0 opens whole",
-  async (name) => {
-    const directory = join(await samplesOf("0.1.0"), name);
-    const values = await readStore(directory, { ...IN_BOTH, "a/b c%d": "value of a/b c%d" });
-    expect(values.map((value) => value?.length)).toEqual(LOAD_KEYS.map(() => 64));
-  },
-);
+test.for(["destiny-3", "dqpbft-4"])("the store %s of version 0.1.0 opens whole", async (name) => {
+  const directory = join(await samplesOf("0.1.0"), name);
+  const values = await readStore(directory, { ...IN_BOTH, "a/b c%d": "value of a/b c%d" });
+  expect(values.map((value) => value?.length)).toEqual(LOAD_KEYS.map(() => 64));
+});
 
 test("the store of version 0.2.0 opens whole, and its proof holds", async () => {
   const samples = await samplesOf("0.2.0");

@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
@@ -101,7 +100,7 @@ test(
   HANG_MILLIS,
 );
 
-test.runIf(IS_FULL_RUN)(
+test(
   "a call of 0.7.0 that fails at level 8 passes again at the newest level",
   async () => {
     const { start, upgrade, calls } = await found();

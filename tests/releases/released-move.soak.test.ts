@@ -2,7 +2,6 @@ import { mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
@@ -16,7 +15,7 @@ import { pause } from "../support/until.ts";
 /** The first run builds the release. */
 const HANG_MILLIS = 1_800_000;
 /** A step moves 1,000 accounts, or 1,000 rows of their index. */
-const BANKS = IS_FULL_RUN ? 100 : 5;
+const BANKS = 100;
 const ACCOUNTS = 1_000 * BANKS;
 const IDS = [0, 1, 2];
 
@@ -98,7 +97,7 @@ async function beginLoad(directory: string, program: string) {
   let count = 0;
   let isOver = false;
   const deposit = async (): Promise<void> => {
-    for (; !isOver; await pause(IS_FULL_RUN ? 10 : 150)) {
+    for (; !isOver; await pause(10)) {
       count += 1;
       const entry = balances[(count * 37_813) % ACCOUNTS] as [number, number];
       entry[1] += count;
@@ -158,7 +157,7 @@ test(
     const { cluster, local, program, start } = await found();
     const { directory } = local;
     const load = await beginLoad(directory, program);
-    for (const ids of IS_FULL_RUN ? IDS.map((id) => [id]) : [IDS]) {
+    for (const ids of IDS.map((id) => [id])) {
       await Promise.all(ids.map((id) => cluster.stopReplica(id)));
       await start(ids);
     }
@@ -171,7 +170,7 @@ test(
     };
     await Promise.all([done("upgrade", "--dir", directory, "--program", program), killInMove()]);
     for (const id of IDS) await waitForStage({ cluster, local }, [id], hasMoved);
-    if (IS_FULL_RUN) await followAndAudit(directory, "--program", program);
+    await followAndAudit(directory, "--program", program);
 
     // An export takes a checkpoint, so the wiped replica can fetch the ordered tree.
     await load.stop();
@@ -188,10 +187,10 @@ test(
     await Promise.all(IDS.map((id) => cluster.stopReplica(id)));
     const origin = ["--from", backup, "--cluster", join(directory, "client.json"), "--program", program];
     await Promise.all([
-      ...(IS_FULL_RUN ? IDS : [2]).map((id) => done("inspect", join(directory, `replica-${id}`))),
+      ...IDS.map((id) => done("inspect", join(directory, `replica-${id}`))),
       done("init", ...origin, "-n", "3", "--dir", restored),
     ]);
-    if (IS_FULL_RUN) await withCluster(restored, program, () => load.check(restored));
+    await withCluster(restored, program, () => load.check(restored));
   },
   HANG_MILLIS,
 );

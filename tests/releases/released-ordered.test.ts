@@ -2,7 +2,6 @@
 import { createHash } from "node:crypto";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect, openIssuer, verifyProof, verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { done, releaseOf, withCluster } from "../support/releases/released-samples.ts";
@@ -66,7 +65,7 @@ test("the cluster opens whole, keeps its data and its realm in a raise, and its 
   expect(audit.holdsThrough).toBeGreaterThan(sample.executed);
 });
 
-test.runIf(IS_FULL_RUN)("the export is restored whole", async () => {
+test("the export is restored whole", async () => {
   const origin = ["--from", at("books.destiny"), "--cluster", at(`${BOOKS}/client.json`)];
   await done("init", ...origin, "--program", program, "-n", "3", "--dir", at("restored"));
   await withCluster(at("restored"), program, () => checkBooks(at("restored"), sample.export));
@@ -82,7 +81,7 @@ async function totalsAfter(shifts: number): Promise<unknown[]> {
   return [model.items.size, pieces, expect.any(Number)];
 }
 
-test.runIf(IS_FULL_RUN)("the interrupted move ends with all entries", async () => {
+test("the interrupted move ends with all entries", { tags: ["soak"] }, async () => {
   await withCluster(at(STOCK), at("stock-2.mjs"), async () => {
     const stock = (await load("stock-2.mjs")).default(await connectAs(at(STOCK), `${STOCK}/client.key`));
     const shifts = await stock.shift();

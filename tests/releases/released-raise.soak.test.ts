@@ -3,7 +3,6 @@ import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
@@ -104,7 +103,7 @@ async function raise(commit: string, rules?: string) {
   return { cluster, released, said };
 }
 
-test.each(IS_FULL_RUN ? ["0.5", "0.6", undefined] : ["0.5"])(
+test.each(["0.5", "0.6", undefined])(
   "a cluster of 0.6.0 with the rules %s keeps its results and its data in a raise",
   async (rules) => {
     expect((await raise(VERSION_6, rules)).said).not.toMatch(/WARNING|--enter-realm|--limit-storage/);
@@ -131,13 +130,13 @@ test(
   HANG_MILLIS,
 );
 
-test.runIf(IS_FULL_RUN)(
+test(
   'a cluster of 0.7.0 with the rules "0.6" keeps its results and its data in a raise',
   async () => void (await raise(VERSION_7, "0.6")),
   HANG_MILLIS,
 );
 
-test.runIf(IS_FULL_RUN)(
+test(
   "a cluster of 0.5.0 keeps its results and its data until the steps that the raise offers",
   async () => {
     const { cluster, released, said } = await raise(VERSION_5);

@@ -1,7 +1,6 @@
 // This version opens what 0.6.0 wrote: a service in its realm, proofs without a slot, retentions and a closed history.
 import { createHash } from "node:crypto";
 import { pathToFileURL } from "node:url";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { verifyProof, verifyReceipt } from "destiny";
 import { expect, test } from "vitest";
 import { done, programOf, releaseOf, withCluster } from "../support/releases/released-samples.ts";
@@ -70,34 +69,30 @@ test.for(SAMPLES)(
   },
 );
 
-test.for(IS_FULL_RUN ? SAMPLES : SAMPLES.slice(0, 1))(
-  "$name opens whole, and its history continues",
-  async ({ name, check, service }) => {
-    const { history, first } = contents[name];
-    const out = at(history.folder);
-    await withCluster(at(name), service, async () => {
-      await check(at(name), contents[name]);
-      await done(
-        "follow",
-        "--dir",
-        at(name),
-        "--key",
-        at(history.key),
-        "--out",
-        out,
-        "--once",
-        "--deadline=120",
-      );
-    });
-    const audit = JSON.parse(
-      await done("audit", out, "--connect", at(first), ...programOf(service), "--json"),
+test.for(SAMPLES)("$name opens whole, and its history continues", async ({ name, check, service }) => {
+  const { history, first } = contents[name];
+  const out = at(history.folder);
+  await withCluster(at(name), service, async () => {
+    await check(at(name), contents[name]);
+    await done(
+      "follow",
+      "--dir",
+      at(name),
+      "--key",
+      at(history.key),
+      "--out",
+      out,
+      "--once",
+      "--deadline=120",
     );
-    expect(audit.holdsThrough).toBeGreaterThan(history.holdsThrough);
-  },
-);
+  });
+  const audit = JSON.parse(await done("audit", out, "--connect", at(first), ...programOf(service), "--json"));
+  expect(audit.holdsThrough).toBeGreaterThan(history.holdsThrough);
+});
 
-test.runIf(IS_FULL_RUN).for(SAMPLES)(
+test.for(SAMPLES)(
   "the export of $name is restored whole",
+  { tags: ["soak"] },
   async ({ name, check, service }) => {
     const exported = contents[name].export;
     const restored = at(`restored-${name}`);

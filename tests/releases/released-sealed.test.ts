@@ -3,7 +3,6 @@ import { createHash, randomBytes } from "node:crypto";
 import { pathToFileURL } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type Connection, connect, openIssuer, verifyDisclosure, verifyReceipt } from "destiny";
 import { loadVersion } from "destiny/testing";
 import { expect, onTestFinished, test } from "vitest";
@@ -92,7 +91,7 @@ test("the cluster opens whole, keeps its data in a raise, and its history contin
   expect(audit.holdsThrough).toBeGreaterThan(sample.executed);
 });
 
-test.runIf(IS_FULL_RUN)("the export is restored with its attachments", async () => {
+test("the export is restored with its attachments", async () => {
   const origin = ["--from", at("tenders.destiny"), "--cluster", at(`${TENDERS}/client.json`)];
   await done("init", ...origin, "--program", program, "-n", "3", "--dir", at("restored"));
   await withCluster(at("restored"), program, async () =>

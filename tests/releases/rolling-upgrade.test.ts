@@ -2,7 +2,6 @@ import { join } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN, sampleOf } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { installedNode } from "../support/other-node.ts";
@@ -12,19 +11,18 @@ import { installParcels, PARCELS_QUOTA } from "../support/services/parcels.ts";
 import { run } from "../support/shell.ts";
 
 // A cluster that a released version made is upgraded one replica at a time, while clients of both versions write and read.
-// From 0.4.0 on, its feature level is then raised under the same load. Only a full run begins at every release.
+// From 0.4.0 on, its feature level is then raised under the same load.
 
 const HANG_MILLIS = 1_800_000;
 const CLUSTERS = [
   { protocol: "destiny", n: 3 },
   { protocol: "dqpbft", n: 4 },
 ];
-/** The last release has both protocols, and earlier releases take them in turn. Outside a full run, the sample chooses one case. */
+/** The case that CI runs. */
+const USUAL = { ...LAST_RELEASE, protocol: "dqpbft", n: 4 };
+/** The last release has both protocols, and earlier releases take them in turn. */
 const CASES = RELEASES.flatMap((release, at) => {
-  const isLast = release === LAST_RELEASE;
-  const clusters = isLast
-    ? sampleOf(CLUSTERS, CLUSTERS.length)
-    : CLUSTERS.filter((_, turn) => IS_FULL_RUN && turn === at % CLUSTERS.length);
+  const clusters = CLUSTERS.filter((_, turn) => release === LAST_RELEASE || turn === at % CLUSTERS.length);
   return clusters.map((cluster) => ({ ...release, ...cluster }));
 });
 
@@ -73,7 +71,7 @@ async function raiseLevel(upgrade: MixedCluster, cluster: LocalCluster): Promise
 
 test.for(CASES)(
   "$protocol of version $version serves old and new clients at every step of a rolling upgrade",
-  { timeout: HANG_MILLIS },
+  { tags: ["soak"], timeout: HANG_MILLIS },
   async ({ version, commit, protocol, n }) => {
     const released = await releasedBuild(commit);
     const upgrade = new MixedCluster();
@@ -112,42 +110,47 @@ test.for(CASES)(
   },
 );
 
-test.for(CASES.filter(({ version }) => version >= "0.5.0"))(
-  "a service with indexes, the time, a quota and live queries loses nothing while $protocol of version $version and its Node are upgraded",
+async function upgradeParcels({ version, commit, protocol, n }: (typeof CASES)[number]): Promise<void> {
+  const released = await releasedBuild(commit);
+  const upgrade = new MixedCluster();
+  onTestFinished(() => upgrade.close());
+  const watches = version >= "0.6.0";
+  const before = installParcels(join(upgrade.folder, "before"), released, watches);
+  const after = installParcels(join(upgrade.folder, "after"), CURRENT, watches);
+  const init = `init --dir cluster --protocol ${protocol} --replicas ${n} --quota ${PARCELS_QUOTA}`;
+  const main = join(released, "packages/cli/dist/main.js");
+  await run(upgrade.folder, process.execPath, main, ...init.split(" "), "--program", before.service);
+  const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
+
+  // This is the oldest Node of the releases up to 0.8.0.
+  if (version <= "0.8.0") upgrade.releasedNode = await installedNode("20");
+  for (const { id } of cluster.genesis.replicas) upgrade.startReplica(id, released);
+  await upgrade.waitUntil("the released replicas run", async () => (await statusesOf(cluster)).length === n);
+  upgrade.startOwnWriter("old", before.writer);
+  upgrade.startOwnWriter("new", after.writer);
+  await upgrade.expectService("before the upgrade");
+  await replaceEach(upgrade, cluster, "--program", after.service);
+  await raiseLevel(upgrade, cluster);
+  upgrade.startOwnWriter("old-late", before.writer);
+  await upgrade.expectService("at the newest level");
+
+  // The writers' next comparisons read what the disks hold.
+  await Promise.all(cluster.genesis.replicas.map(({ id }) => upgrade.stopReplica(id)));
+  for (const { id } of cluster.genesis.replicas)
+    upgrade.startReplica(id, CURRENT, "--program", after.service);
+  await upgrade.expectService("after a restart of all replicas");
+  await upgrade.stopWriters();
+  await awaitEqualStates(upgrade, cluster);
+}
+
+test(
+  "a service with indexes, the time, a quota and live queries loses nothing while the last release is upgraded",
   { timeout: HANG_MILLIS },
-  async ({ version, commit, protocol, n }) => {
-    const released = await releasedBuild(commit);
-    const upgrade = new MixedCluster();
-    onTestFinished(() => upgrade.close());
-    const watches = version >= "0.6.0";
-    const before = installParcels(join(upgrade.folder, "before"), released, watches);
-    const after = installParcels(join(upgrade.folder, "after"), CURRENT, watches);
-    const init = `init --dir cluster --protocol ${protocol} --replicas ${n} --quota ${PARCELS_QUOTA}`;
-    const main = join(released, "packages/cli/dist/main.js");
-    await run(upgrade.folder, process.execPath, main, ...init.split(" "), "--program", before.service);
-    const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
+  () => upgradeParcels(USUAL),
+);
 
-    // This is the oldest Node of the releases up to 0.8.0.
-    upgrade.releasedNode = await installedNode("20");
-    for (const { id } of cluster.genesis.replicas) upgrade.startReplica(id, released);
-    await upgrade.waitUntil(
-      "the released replicas run",
-      async () => (await statusesOf(cluster)).length === n,
-    );
-    upgrade.startOwnWriter("old", before.writer);
-    upgrade.startOwnWriter("new", after.writer);
-    await upgrade.expectService("before the upgrade");
-    await replaceEach(upgrade, cluster, "--program", after.service);
-    await raiseLevel(upgrade, cluster);
-    upgrade.startOwnWriter("old-late", before.writer);
-    await upgrade.expectService("at the newest level");
-
-    // The writers' next comparisons read what the disks hold.
-    await Promise.all(cluster.genesis.replicas.map(({ id }) => upgrade.stopReplica(id)));
-    for (const { id } of cluster.genesis.replicas)
-      upgrade.startReplica(id, CURRENT, "--program", after.service);
-    await upgrade.expectService("after a restart of all replicas");
-    await upgrade.stopWriters();
-    await awaitEqualStates(upgrade, cluster);
-  },
+test.for(CASES.filter(({ version }) => version >= "0.5.0"))(
+  "the same holds for $protocol of version $version, whose Node may be upgraded too",
+  { tags: ["soak"], timeout: HANG_MILLIS },
+  upgradeParcels,
 );

@@ -1,6 +1,5 @@
 import { statusAddressOf, urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -62,8 +61,9 @@ const SPLITS = [
   { split: "2:2", steps: [1, 1, 2, 2] },
 ];
 
-test.for(IS_FULL_RUN ? SPLITS : SPLITS.slice(0, 1))(
+test.for(SPLITS)(
   "after results that split $split, the procedure that status names keeps the answered calls",
+  { tags: ["soak"] },
   async ({ steps }) => {
     const adding = (step: unknown): string => `return state.calls += ${step};`;
     using service = new EditableService(adding(1));

@@ -2,7 +2,6 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { defaultCacheBytes, memoryOfProcess } from "@destiny/node/configuration/cache-size";
 import { createClientKey } from "@destiny/node/configuration/key-files";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
@@ -110,7 +109,7 @@ test("a quota that is set while serving refuses growth on every way in, and is r
   );
 });
 
-test.each(IS_FULL_RUN ? ["destiny", "single-hybster"] : ["destiny"])(
+test.each(["destiny", "single-hybster"])(
   "%s refuses growth while two of three disks are full, and not while one is",
   { timeout: 240_000 },
   async (protocol) => {

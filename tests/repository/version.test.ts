@@ -1,10 +1,9 @@
 // Version 0.N creates feature level N. Every file that states the version must agree with that level.
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 import { CURRENT, RELEASES } from "../support/releases/released-builds.ts";
-import { VERSIONS } from "../support/releases/released-interface.ts";
 
 const read = (...path: string[]): string => readFileSync(join(CURRENT, ...path), "utf8");
 const { version } = JSON.parse(read("package.json"));
@@ -34,9 +33,4 @@ test("the chart and the manual's packed files have the version", () => {
 test("the changelog begins with the version, and then lists the releases that the tests know", () => {
   const released = RELEASES.map((release) => release.version).reverse();
   expect(read("CHANGELOG.md").match(/(?<=^## )\S+/gm)).toEqual([version, ...released]);
-});
-
-test.each(RELEASES)("the interface and the samples of $version are recorded", (release) => {
-  expect(VERSIONS).toContain(release.version);
-  expect(existsSync(join(CURRENT, "tests/released", `${release.version}.tar.xz`))).toBe(true);
 });

@@ -50,7 +50,7 @@ test.each([
   ["signer/src/service.ts", 'import "@destiny/node/store/store";', "@destiny/node/store/store"],
   [
     "signer/src/service.ts",
-    'import "../node/src/transport/mesh/mesh.ts";',
+    'import "../../node/src/transport/mesh/mesh.ts";',
     "@destiny/node/transport/mesh/mesh",
   ],
   [
@@ -65,7 +65,7 @@ test.each([
   ],
   ["signer/src/service.ts", 'import "@destiny/system/files/read-json";', "@destiny/system/files/read-json"],
   ["system/src/files/writing.ts", 'import "jsonc-parser";', "jsonc-parser"],
-  ["signer/src/main.ts", 'import "../../node_modules/zod/index.js";', "node_modules/zod/index.js"],
+  ["signer/src/main.ts", 'import "../../../node_modules/zod/index.js";', "node_modules/zod/index.js"],
   ["signer/src/main.ts", "await import(process.argv[3]);", "must not load code"],
 ])("the build fails if %s has %s", async (path, line, named) => {
   const folder = checkout();

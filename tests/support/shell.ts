@@ -44,3 +44,10 @@ export class Program {
 export function run(folder: string, ...command: readonly string[]): Promise<string> {
   return new Program(folder, command).end();
 }
+
+/** Runs a command of npm that downloads packages. tools/temporary-folder.mjs hides the root certificates from other programs. */
+export function runNpm(folder: string, ...args: readonly string[]): Promise<string> {
+  const certificates = process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"] ?? "";
+  const quiet = ["--prefer-offline", "--no-audit", "--no-fund"];
+  return run(folder, "env", `NODE_EXTRA_CA_CERTS=${certificates}`, "npm", ...quiet, ...args);
+}

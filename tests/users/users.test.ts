@@ -13,16 +13,13 @@ import { createClientKey, readClientKey, writeClientKey } from "@destiny/node/co
 import { idOfOrganisation } from "@destiny/node/genesis/issuers";
 import { encodeRequest } from "@destiny/node/host/history/questions";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type Connection, connect, type OrganisationIssuer, openIssuer } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { followAndAudit, listed } from "../support/clusters/audited.ts";
 import { succeeds } from "../support/clusters/operated-cluster.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
-import { releasedBuild } from "../support/releases/released-builds.ts";
 import staff from "../support/services/staff-service.ts";
-import { run as runIn } from "../support/shell.ts";
 
 const HOUR = 3_600_000;
 const ANN = "ann@acme.example";
@@ -218,15 +215,6 @@ test("the administrators give an organisation a share by its name, and remove an
   const db = await open(await issue(await openIssuer(pathOf("birch-new"), directory), BOB));
   await run("issuers", "remove", "birch");
   await refused(staff(db).enter(), "BAD_CERTIFICATE", "no issuing key for this organisation");
-});
-
-test.runIf(IS_FULL_RUN)("version 0.6.0 follows the changes of issuers", async () => {
-  const release = await releasedBuild("f5a7fcf");
-  const client = ["--connect", pathOf("old.json"), "--key", join(directory, "client.key")];
-  const current = JSON.parse(readFileSync(join(directory, "client.json"), "utf8"));
-  copyFileSync(pathOf("first.json"), pathOf("old.json"));
-  await runIn(release, process.execPath, "packages/cli/dist/main.js", "call", "count", ...client);
-  expect(JSON.parse(readFileSync(pathOf("old.json"), "utf8")).epoch).toBe(current.epoch);
 });
 
 test("the audit holds, and neither the history nor a replica's folder has a subject", async () => {

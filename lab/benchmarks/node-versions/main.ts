@@ -11,7 +11,6 @@ import { programOf } from "./program.ts";
 interface Options {
   readonly short?: true;
   readonly only?: string;
-  readonly third?: string;
   readonly level?: string;
   readonly checkout?: string;
   readonly examples: string;
@@ -21,7 +20,6 @@ const command: Command = new Command("npm run bench -- node-versions")
   .argument("<node...>", "the programs of the other versions of Node")
   .option("--short", "draws fewer cases, and a sample of the code points from U+3800 on")
   .option("--only <pattern>", 'a pattern for "SUBJECT EXPRESSION", such as ^Math')
-  .option("--third <number>", "only every third subject, from this one on: 0, 1 or 2")
   .option("--level <number>", "the feature level (default: the build's newest)")
   .option("--checkout <folder>", "another built checkout")
   .option("--examples <number>", "the most differences that are shown for one expression", "2")
@@ -31,14 +29,8 @@ const checkout = resolve(options.checkout ?? fileURLToPath(new URL("../../..", i
 if (!existsSync(resolve(checkout, "packages/node/dist")))
   command.error(`${checkout} is not a built checkout`);
 const { probes: all, pools } = probesOf(checkout, options.short === true);
-const chosen = new Set(
-  [...new Set(all.map(({ subject }) => subject))].filter(
-    (_, at) => options.third === undefined || at % 3 === Number(options.third),
-  ),
-);
-const probes = all.filter(
-  ({ subject, expression }) =>
-    chosen.has(subject) && new RegExp(options.only ?? "").test(`${subject} ${expression}`),
+const probes = all.filter(({ subject, expression }) =>
+  new RegExp(options.only ?? "").test(`${subject} ${expression}`),
 );
 if (probes.length === 0) command.error(`no subject matches ${options.only}`);
 

@@ -1,6 +1,5 @@
 import { accessSync, constants } from "node:fs";
 import { delimiter, join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { type Browser, chromium } from "playwright-core";
 
 /** Names under which systems install Chromium, and the browsers made of it. */
@@ -25,7 +24,7 @@ export function openBrowser(): Promise<Browser> {
 function findChromium(): string {
   const { DESTINY_CHROMIUM: given, PATH = "" } = process.env;
   if (given !== undefined && given !== "") return given;
-  const names = IS_FULL_RUN ? [...NAMES, SHELL] : [SHELL, ...NAMES];
+  const names = [SHELL, ...NAMES];
   const candidates = PATH.split(delimiter).flatMap((folder) => names.map((name) => join(folder, name)));
   const found = candidates.find(isExecutable);
   if (found !== undefined) return found;

@@ -11,26 +11,25 @@ import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { describeExit, LOG_FILE } from "@destiny/operator/local/replica-process";
 import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { until } from "../until.ts";
 
 const STATUS_MILLIS_MAX = 20_000;
 
-/** The size of a cluster in a test of faults: f = 2 in a full run, and f = 1 otherwise. */
-export const CLUSTER_SIZE: number = IS_FULL_RUN ? 5 : 3;
+/** The size of a cluster of `destiny` with f = 2. */
+export const CLUSTER_SIZE: number = 5;
 /** The id of the last replica of such a cluster. */
 export const LAST: ReplicaId = CLUSTER_SIZE - 1;
 /** The ids of its other replicas. */
 export const OTHERS: readonly ReplicaId[] = Array.from({ length: LAST }, (_, id) => id);
 
-/** The cluster of a test that needs no particular one. `runner/default-cluster.ts` chooses it for each file. */
+/** The cluster of a test that needs no particular one. The soak also names `dqpbft`. */
 function defaultCluster(): { protocol: string; replicas: number } {
   return process.env["DESTINY_TEST_PROTOCOL"] === "dqpbft"
     ? { protocol: "dqpbft", replicas: 4 }
     : { protocol: "destiny", replicas: 3 };
 }
 
-/** What a test chooses of its cluster. Without `protocol` and `replicas`, the sample of the run chooses both. */
+/** What a test chooses of its cluster. Without `protocol` and `replicas`, it gets the default cluster. */
 export interface TestPlan extends Partial<ClusterPlan> {
   readonly checkpointPeriod?: number;
   readonly program?: string;

@@ -1,4 +1,3 @@
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { pause } from "../until.ts";
 
 const EASED_MILLIS = 1_000;
@@ -7,9 +6,9 @@ const EASED_MILLIS = 1_000;
 export class Pace {
   #easedUntil: Promise<unknown> | undefined;
 
-  /** Until `work` ends, each caller makes only one call in a second. A full run keeps the full speed. */
+  /** Until `work` ends, each caller makes only one call in a second. */
   easeDuring<T>(work: Promise<T>): Promise<T> {
-    if (!IS_FULL_RUN) this.#easedUntil = work.catch(() => undefined);
+    this.#easedUntil = work.catch(() => undefined);
     return work.finally(() => {
       this.#easedUntil = undefined;
     });

@@ -24,14 +24,17 @@ export function withTestPorts(text: string): string {
 /** A reader's folder with all files that the manual shows. It lasts until the test ends. */
 export class ManualProject {
   readonly folder: string = mkdtempSync(join(tmpdir(), "destiny-manual-"));
+  readonly #modules: string;
   readonly #servers = new Map<string, Program>();
 
-  constructor() {
+  /** `modules` is a folder `node_modules` with the package `destiny`. */
+  constructor(modules = MODULES) {
+    this.#modules = modules;
     onTestFinished(async () => {
       for (const name of this.#servers.keys()) await this.#stop(name);
       rmSync(this.folder, { recursive: true, force: true });
     });
-    symlinkSync(MODULES, join(this.folder, "node_modules"));
+    symlinkSync(modules, join(this.folder, "node_modules"));
     this.write("package.json", '{ "type": "module" }\n');
     for (const { file, source } of BLOCKS) this.write(file, withTestPorts(source));
   }
@@ -79,7 +82,7 @@ export class ManualProject {
   }
 
   #start(line: string): Program {
-    const path = [join(MODULES, ".bin"), dirname(process.execPath), process.env["PATH"]].join(":");
+    const path = [join(this.#modules, ".bin"), dirname(process.execPath), process.env["PATH"]].join(":");
     return new Program(this.folder, ["env", `PATH=${path}`, "sh", "-c", withTestPorts(line)]);
   }
 

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { Program } from "../shell.ts";
 import { pause, until } from "../until.ts";
 import { CURRENT } from "./released-builds.ts";
@@ -15,10 +14,8 @@ const WRITES_PER_STEP = 20;
 /** This file exists from the start of a replica until the next step. */
 const STARTING = "starting";
 const PAUSE_MILLIS = 100;
-/** A writer's statement after each write. Outside a full run it leaves processor time to others, above all to a replica that starts. */
-export const PAUSE: string = IS_FULL_RUN
-  ? ""
-  : `for (let pauses = 0; pauses < 20; pauses++) {
+/** A writer's statement after each write. It leaves processor time to others, above all to a replica that starts. */
+export const PAUSE: string = `for (let pauses = 0; pauses < 20; pauses++) {
   await new Promise((resolve) => setTimeout(resolve, ${PAUSE_MILLIS} - (Date.now() % ${PAUSE_MILLIS})));
   if (!process.getBuiltinModule("node:fs").existsSync("${STARTING}")) break;
 }`;

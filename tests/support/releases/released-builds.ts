@@ -11,7 +11,7 @@ import {
 import { homedir, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { run } from "../shell.ts";
+import { run, runNpm } from "../shell.ts";
 import { until } from "../until.ts";
 
 const BUILD_MILLIS_MAX = 900_000;
@@ -29,6 +29,7 @@ export const RELEASES = [
   { version: "0.6.0", commit: "f5a7fcf" },
   { version: "0.7.0", commit: "5094fa0" },
   { version: "0.8.0", commit: "168788f" },
+  { version: "0.9.0", commit: "8fb6a43" },
 ] as const;
 
 /** The newest released version. */
@@ -65,7 +66,7 @@ export async function releasedBuild(commit: string): Promise<string> {
   }
 }
 
-/** CI builds the releases from 0.6.0 on in every run, and needs only their JavaScript, which `tsc` does not write. */
+/** The tests need only the JavaScript of a release. From 0.6.0 on, `tsc` does not write that. */
 function omitTypeCheck(manifest: string): void {
   writeFileSync(manifest, readFileSync(manifest, "utf8").replace(/(?<="build": ")[^&"]*tsc -b && /, ""));
 }
@@ -85,11 +86,9 @@ async function build(commit: string, folder: string): Promise<void> {
   await run(CURRENT, "git", "archive", "--output", join(folder, "sources.tar"), commit);
   await run(folder, "tar", "-xf", "sources.tar");
   offerAddon(folder);
-  const certificates = process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? process.env["NODE_EXTRA_CA_CERTS"] ?? "";
-  const npm = ["env", `NODE_EXTRA_CA_CERTS=${certificates}`, "npm"];
-  await run(folder, ...npm, "ci", "--include=dev", "--no-audit", "--no-fund");
+  await runNpm(folder, "ci", "--include=dev");
   if (RELEASES.some((each) => each.commit === commit && each.version >= "0.6.0"))
     omitTypeCheck(join(folder, "package.json"));
-  await run(folder, ...npm, "run", "build");
+  await run(folder, "npm", "run", "build");
   writeFileSync(join(folder, ".built"), "");
 }

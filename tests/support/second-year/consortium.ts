@@ -1,16 +1,12 @@
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { onTestFailed, onTestFinished } from "vitest";
-import { Program, run } from "../shell.ts";
+import { Program, run, runNpm } from "../shell.ts";
 import { until } from "../until.ts";
 
 const CHECKOUT = fileURLToPath(new URL("../../..", import.meta.url));
-const UNPACK = `mkdir -p node_modules/.bin node_modules/destiny
-tar -xzf vendor/*.tgz -C node_modules/destiny --strip-components=1
-ln -s ../destiny/bin/destiny.mjs node_modules/.bin/destiny`;
 
 /**
  * Organisations that operate a cluster with the commands of the packed file. They share one project. Organisation NAME
@@ -39,28 +35,10 @@ export class Consortium {
     });
   }
 
-  /**
-   * Creates the project, and installs the packed file in it. npm takes 25 processor seconds for that, and
-   * created-project.test.ts already runs npm. So a normal run unpacks the file, and lends it the checkout's dependencies.
-   */
+  /** Creates the project, and installs the packed file in it. */
   async install(): Promise<void> {
     await run(this.#folder, process.execPath, join(CHECKOUT, "bin/destiny.mjs"), "create", "registry");
-    if (IS_FULL_RUN) {
-      const certificates = `NODE_EXTRA_CA_CERTS=${process.env["DESTINY_DOWNLOAD_CA_CERTS"] ?? ""}`;
-      await run(
-        this.project,
-        "env",
-        certificates,
-        "npm",
-        "install",
-        "--omit=dev",
-        "--prefer-offline",
-        "--no-audit",
-      );
-    } else {
-      await run(this.project, "sh", "-ec", UNPACK);
-      symlinkSync(join(CHECKOUT, "node_modules"), join(this.#folder, "node_modules"));
-    }
+    await runNpm(this.project, "install", "--omit=dev");
   }
 
   read(path: string): string {

@@ -1,7 +1,6 @@
 import { generateKeyPairSync, sign } from "node:crypto";
 import { join } from "node:path";
 import { type Grant, type SignInRequests, signedStep } from "@destiny/client/users/sign-in-messages";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import type * as Destiny from "destiny";
 import { onTestFinished } from "vitest";
 import { CLIENT, type TestProvider } from "../browsers/identity-provider.ts";
@@ -10,7 +9,7 @@ import type { Consortium } from "./consortium.ts";
 
 export const PAGE = "https://registry.example.org/";
 /** The pause between two calls of an employee. */
-const PAUSE_MILLIS = IS_FULL_RUN ? 400 : 1_000;
+const PAUSE_MILLIS = 400;
 
 /** Where the employees of one organisation sign in. */
 export interface Office {

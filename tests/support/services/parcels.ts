@@ -1,7 +1,6 @@
 // A service and its clients as sources, so that each runs with the package `destiny` of any checkout from 0.5.0 on.
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { PAUSE } from "../releases/mixed-cluster.ts";
 
 /** Each step of a route adds a parcel, moves an earlier one in the index, and may delete one. */
@@ -57,7 +56,7 @@ await Promise.all(["süd", "北", "west"].map(async (name) => {
     const failing = { ...step, added: route + "failed", deleted: step.moved };
     if (number % 5 === 1) await rejects(calls.step({ ...failing, ending: "throws" }), /the step throws/);
     // Such a step writes megabytes, and again at each replica that restarts.
-    if (number % 7 === 2 && (${IS_FULL_RUN} || name === "süd"))
+    if (number % 7 === 2 && name === "süd")
       await rejects(calls.step({ ...failing, ending: "quota" }), { code: "QUOTA_EXCEEDED" });
     const result = await calls.step(step);
     equal(result.number, number, "a step was lost or has executed twice");
