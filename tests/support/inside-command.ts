@@ -4,7 +4,7 @@ import { buffer } from "node:stream/consumers";
 
 /**
  * The commands that load no service, open no store and change nothing in their process.
- * tests/commands/command-processes.test.ts runs each of them as a process.
+ * tests/commands/command-processes.soak.test.ts runs each of them as a process.
  */
 export const INSIDE_COMMANDS = [
   "put",

@@ -21,7 +21,7 @@ export interface Step {
 }
 
 /** The commands of docs/founding.md, in their order. */
-export const STEPS: readonly Step[] = stepsOf("founding.md");
+const STEPS: readonly Step[] = stepsOf("founding.md");
 const ALL_STEPS = [...STEPS, ...stepsOf("recovery.md"), ...stepsOf("organisations.md")];
 
 function stepsOf(page: string): Step[] {

@@ -111,9 +111,7 @@ test("up serves by every gateway and by the client, and the same folder again ke
   await ctrlC(again.command);
 });
 
-test("up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end", {
-  tags: ["soak"],
-}, async () => {
+test("up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end", async () => {
   const { command, cluster } = await up("--replicas", "3");
   process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
   await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
@@ -126,9 +124,7 @@ test("up reports a replica that dies, goes on with the others, and deletes its t
   await until("no process is left", () => processesWith(cluster.directory).length === 0);
 });
 
-test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", {
-  tags: ["soak"],
-}, async () => {
+test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", async () => {
   const dir = join(folder, "cluster");
   const key = join(folder, "issuer.key");
   const founders = join(folder, "founders.json");
@@ -152,7 +148,7 @@ test("no replica outlives an up that is killed", async () => {
   await until("no process is left", () => processesWith(cluster.directory).length === 0);
 });
 
-test("up reports a port in use in one line, and leaves nothing behind", { tags: ["soak"] }, async () => {
+test("up reports a port in use in one line, and leaves nothing behind", async () => {
   const dir = join(folder, "cluster");
   expect((await destiny("init", "--replicas", "3", "--dir", dir)).code).toBe(0);
   const port = readGenesis(join(dir, "genesis.json")).replicas[1]?.client.port;

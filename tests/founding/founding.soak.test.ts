@@ -166,9 +166,7 @@ test("a founder whose program differs can neither accept the genesis nor start, 
   expect(await destiny("accept", at("open/genesis.json"), ...second)).toMatchObject({ code: 0 });
 });
 
-test("init --pin-program needs a program, and keeps a replica from starting with another", {
-  tags: ["soak"],
-}, async () => {
+test("init --pin-program needs a program, and keeps a replica from starting with another", async () => {
   const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
   expect(await destiny(...init)).toMatchObject({
     code: 2,
@@ -185,7 +183,7 @@ test("init --pin-program needs a program, and keeps a replica from starting with
   });
 });
 
-test("a pinned program in CommonJS starts although it holds a lock file", { tags: ["soak"] }, async () => {
+test("a pinned program in CommonJS starts although it holds a lock file", async () => {
   writeFileSync(
     at("locking.cjs"),
     `const fs = require("node:fs");
