@@ -21,6 +21,6 @@ export function setup() {
 export function teardown() {
   if (before === undefined) delete process.env["TMPDIR"];
   else process.env["TMPDIR"] = before;
-  // The replicas of a shared cluster may still be stopping.
+  // The replicas of a failed test may still be stopping.
   rmSync(folder, { recursive: true, force: true, maxRetries: 5 });
 }

@@ -1,8 +1,8 @@
 import { KeyValueClient } from "@destiny/client/key-value-client";
 import { expect, test } from "vitest";
-import { useSharedCluster } from "../support/clusters/shared-cluster.ts";
+import { useCluster } from "../support/clusters/use-cluster.ts";
 
-const shared = useSharedCluster();
+const shared = useCluster();
 
 test("a client is coordinated by the replica that its program names, and the key's next session is not", async () => {
   const cluster = shared();

@@ -3,9 +3,9 @@ import { LinkPool, type LinkSource } from "@destiny/client/links/link-pool";
 import { decodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { useSharedCluster } from "../support/clusters/shared-cluster.ts";
+import { useCluster } from "../support/clusters/use-cluster.ts";
 
-const shared = useSharedCluster();
+const shared = useCluster();
 
 const VALUE = new Uint8Array(20_000);
 

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { takeEvents } from "@destiny/testkit/gateway/gateway-bed";
 import { verifyReceipt } from "destiny";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { useSharedCluster } from "../support/clusters/shared-cluster.ts";
+import { useCluster } from "../support/clusters/use-cluster.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { Command, destiny, type Ran } from "../support/command.ts";
 import notes, { NOTES_FILE } from "../support/services/notes-service.ts";
@@ -56,7 +56,7 @@ describe("a service of one's own", () => {
 });
 
 describe("the key-value store", () => {
-  const shared = useSharedCluster();
+  const shared = useCluster();
   beforeAll(() => {
     cluster = shared();
   });

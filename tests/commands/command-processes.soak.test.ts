@@ -2,11 +2,11 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, expect, test } from "vitest";
-import { useSharedCluster } from "../support/clusters/shared-cluster.ts";
+import { useCluster } from "../support/clusters/use-cluster.ts";
 import { Command } from "../support/command.ts";
 import { INSIDE_COMMANDS, runInside } from "../support/inside-command.ts";
 
-const shared = useSharedCluster();
+const shared = useCluster();
 const withFolder = (args: readonly string[]): string[] => [...args, "--dir", shared().local.directory];
 const inside = (...args: readonly string[]) => runInside(withFolder(args));
 
