@@ -4,6 +4,8 @@ import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import { type Entry, type LogKey, RecordKind } from "./log-format.ts";
 
+const WATERMARK_BYTES = 8;
+
 /** The lowest and the highest slot that one instance has in a segment. */
 export interface Span {
   first: SequenceNumber;
@@ -157,7 +159,8 @@ export function writeWatermarks(out: Writer, watermarks: readonly Watermark[]): 
 }
 
 function readWatermarks(input: Reader): Watermark[] {
-  return Array.from({ length: input.u32() }, () => ({ instance: input.u16(), seq: input.u48() }));
+  const length = input.count(input.remaining, WATERMARK_BYTES);
+  return Array.from({ length }, () => ({ instance: input.u16(), seq: input.u48() }));
 }
 
 /** The bytes of a segment's head. */

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { Writer } from "../wire/writer.ts";
 import { NodeGarbage } from "./garbage.ts";
 
 test("after a roll-back neither the nodes of that checkpoint nor numbers that are given again are freed", () => {
@@ -8,4 +9,12 @@ test("after a roll-back neither the nodes of that checkpoint nor numbers that ar
   const garbage = NodeGarbage.decode(before.encode([2, 15]));
   garbage.rollBack({ seq: 64, end: 10 });
   expect([...garbage.take([])].sort()).toEqual([1, 2]);
+});
+
+test("a list with more numbers than bytes is refused before it is allocated", () => {
+  const bytes = new Writer()
+    .u48(64)
+    .u32(2 ** 24)
+    .finish();
+  expect(() => NodeGarbage.decode(bytes)).toThrow("more items than allowed");
 });

@@ -36,7 +36,7 @@ export class NodeGarbage {
     const dropped: Dropped[] = [];
     while (input.remaining > 0) {
       const seq = input.u48();
-      const ids = Array.from({ length: input.u32() }, () => input.u48());
+      const ids = Array.from({ length: input.count(input.remaining, 6) }, () => input.u48());
       if (seq === LOOSE_LIST) garbage.#looseIds = expandRuns(ids);
       else dropped.push({ seq, ids });
     }
