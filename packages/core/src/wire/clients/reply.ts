@@ -238,7 +238,10 @@ export function isEncodingOf(bytes: Uint8Array, outcome: Outcome): boolean {
 }
 
 function encodeUnstamped(outcome: Outcome): Uint8Array {
-  if (!outcome.ok) return Uint8Array.of(FAILED, outcome.code, ...encodeUtf8(outcome.text ?? ""));
+  if (!outcome.ok) {
+    const text = encodeUtf8(outcome.text ?? "");
+    return new Writer(2 + text.length).u8(FAILED).u8(outcome.code).raw(text).finish();
+  }
   const bytes = new Uint8Array(outcome.result.length + 1);
   bytes[0] = OK;
   bytes.set(outcome.result, 1);
