@@ -30,6 +30,7 @@ export const packageMayImport = {
   destiny: [...BELOW_DESTINY.filter((name) => name !== "gateway"), "check", "experiments"],
   cli: [...BELOW_DESTINY, "destiny", "commands"],
   commands: [...BELOW_DESTINY, "destiny", "cli", "simulator", "check", "experiments"],
+  fuzz: [...BELOW_DESTINY, "cli"],
   testkit: [...BELOW_DESTINY, "simulator", "check", "experiments"],
 };
 

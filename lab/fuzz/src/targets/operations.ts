@@ -1,0 +1,72 @@
+// The operations that replicas execute for every service, and their results.
+import {
+  decodeKeyedCommand,
+  encodeKeyedCommand,
+} from "@destiny/core/replica/state/idempotency/keyed-command";
+import { decodeNote, encodeNote, isNote } from "@destiny/core/replica/state/idempotency/note";
+import { decodeOperation, encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import * as attachments from "@destiny/core/wire/attachments";
+import { Request } from "@destiny/core/wire/clients/request";
+import * as users from "@destiny/core/wire/clients/user-operations";
+import { Admission, admissionOf, encodeAdmission } from "@destiny/core/wire/members/admission";
+import { changeOf, encodeChange } from "@destiny/core/wire/members/change";
+import { readyFields, readyOf } from "@destiny/core/wire/members/ready";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { canonical, decoder, lenient } from "../codecs.ts";
+import type { Parsers } from "../parser.ts";
+import { bytes, DIGEST, vectorsIn } from "../samples.ts";
+
+const ready = readyFields(DIGEST, { epoch: 1, serial: 2, change: DIGEST });
+
+/** A parser of a request's only operation. */
+function inRequest<Value>(read: (request: Request) => Value): (operation: Uint8Array) => Value {
+  return (operation) =>
+    read(Request.create({ ...ready, operations: [operation] }, digestOf, () => bytes(64)));
+}
+
+const subsystem = {
+  bootEpoch: 2,
+  tier: 1,
+  identityKey: bytes(32),
+  shareKey: bytes(96),
+  shareProof: bytes(48),
+  attestation: bytes(64),
+} as const;
+const change = { epoch: 1, serial: 2, description: bytes(9), required: [DIGEST] };
+const keyed = { key: bytes(16), keepSeconds: 60, notAfter: 9, fingerprint: bytes(16), body: bytes(4) };
+
+/** The parsers of this target. */
+export const PARSERS: Parsers = {
+  operation: canonical(decodeOperation, ({ kind, body }) => encodeOperation(kind, body), [
+    { kind: OperationKind.Command, body: bytes(3) },
+  ]),
+  "keyed command": lenient(decodeKeyedCommand, encodeKeyedCommand, [
+    { ...keyed, former: [{ identity: DIGEST, key: bytes(16) }], asksPosition: true },
+  ]),
+  note: canonical((input) => (isNote(input) ? decodeNote(input) : null), encodeNote, [
+    { key: bytes(16), roles: ["buyer"], content: bytes(4) },
+  ]),
+  "users' operation": canonical(
+    (input) => (input[0] === users.USERS_KIND ? users.decodeUserOperation(input) : null),
+    users.encodeUserOperation,
+    vectorsIn("wire/vectors/user-operations.json"),
+  ),
+  "issuer's status": lenient(users.decodeIssuerStatus, users.encodeIssuerStatus, [
+    { keys: 2, isRevoked: true, revokedUsers: 1 },
+  ]),
+  "key's holder": lenient(users.decodeKeyHolder, users.encodeKeyHolder, [
+    "ada",
+    { organisation: "acme", user: "ada", roles: ["buyer"] },
+  ]),
+  announcement: lenient(attachments.decodeAnnouncement, attachments.encodeAnnouncement, [
+    { id: DIGEST, size: 100, type: "image/png" },
+  ]),
+  "upload's status": canonical(attachments.decodeUploadStatus, attachments.encodeUploadStatus, [
+    { state: "taken", holders: [0, 2] },
+  ]),
+  admission: canonical(inRequest(admissionOf), encodeAdmission, [new Admission(1, 1, subsystem)]),
+  "change of members": canonical(inRequest(changeOf), encodeChange, [
+    { change, digest: DIGEST, approvals: [] },
+  ]),
+  ready: decoder(inRequest(readyOf), ready.operations),
+};
