@@ -14,9 +14,11 @@ const etcd = await EtcdCluster.start(1);
 const client = new Etcd3({ hosts: etcd.leader });
 const json = await jsonTranscript(etcd.leader, {});
 const answers: unknown[] = [];
-await new EtcdHistory(client, { lagMillis: LAG_MILLIS, take: (_, answer) => answers.push(answer) }).run(
-  SEEDS,
-);
+await new EtcdHistory(client, {
+  lagMillis: LAG_MILLIS,
+  omitsEmptyEnds: true,
+  take: (_, answer) => answers.push(answer),
+}).run(SEEDS);
 writeEtcdRecord({ version, json, seeds: SEEDS, answers });
 process.stdout.write(`recorded ${json.length + answers.length} answers of etcd ${version}\n`);
 client.close();

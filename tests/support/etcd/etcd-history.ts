@@ -10,6 +10,11 @@ const STEPS = 250;
 export interface AnswerSink {
   /** How long the store's events may come after its answer to a request for progress. */
   readonly lagMillis: number;
+  /**
+   * Leaves an empty `range_end` out of the requests, which keeps their meaning. Before 3.5.37, 3.6.18 and 3.7.5,
+   * etcd took the empty field as an open end.
+   */
+  readonly omitsEmptyEnds?: boolean;
   take(request: string, answer: unknown): void;
 }
 
@@ -93,7 +98,7 @@ export class EtcdHistory {
 
   async #runSeed(seed: number): Promise<void> {
     const random = new Random(seed);
-    const draw = new EtcdOperations(random, this.#known);
+    const draw = new EtcdOperations(random, this.#known, !this.#sink.omitsEmptyEnds);
     for (let step = 0; step < STEPS; step += 1) {
       this.#place = `seed ${seed}, step ${step}`;
       await (random.chance(0.8) ? this.#keyStep(draw) : this.#otherStep(draw));

@@ -13,9 +13,11 @@ export class EtcdOperations {
   /** What the requests may refer to. Ended leases stay in the list. */
   readonly known: { revision: number; compacted: number; leases: string[] };
   readonly #random: Random;
+  readonly #sendsEmptyEnds: boolean;
 
-  constructor(random: Random, known: EtcdOperations["known"]) {
+  constructor(random: Random, known: EtcdOperations["known"], sendsEmptyEnds: boolean) {
     this.#random = random;
+    this.#sendsEmptyEnds = sendsEmptyEnds;
     this.known = known;
   }
 
@@ -37,7 +39,7 @@ export class EtcdOperations {
     return Math.max(1, this.known.revision + 2 - this.#random.below(14));
   }
 
-  /** In a transaction, etcd 3.4 takes a negative revision as compacted, against its own documentation. */
+  /** In a transaction, etcd takes a negative revision as compacted, against its own documentation. */
   range(mayBeNegative = true): object {
     const sometimes = (value: unknown): unknown => (this.#random.chance(0.12) ? value : undefined);
     return {
@@ -126,10 +128,8 @@ export class EtcdOperations {
       ["a", "b"],
       ["\0", open],
     ]);
-    return {
-      key: Buffer.from(key),
-      range_end: end === "" && this.#random.chance(0.7) ? undefined : Buffer.from(end),
-    };
+    const omitsEnd = end === "" && (this.#random.chance(0.7) || !this.#sendsEmptyEnds);
+    return { key: Buffer.from(key), range_end: omitsEnd ? undefined : Buffer.from(end) };
   }
 
   #key(): Buffer {

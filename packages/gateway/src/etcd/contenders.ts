@@ -166,7 +166,7 @@ export class Contenders {
 
 /** The store's interval that holds only this key. */
 export function intervalOfKey(key: Uint8Array): Interval {
-  return intervalOfRange({ key, rangeEnd: null });
+  return intervalOfRange({ key, rangeEnd: NO_BYTES });
 }
 
 /** Whether a key has this lease or none. */

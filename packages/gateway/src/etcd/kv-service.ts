@@ -17,7 +17,7 @@ import {
 import { PutBatcher } from "./put-batcher.ts";
 import { firstPageOf, OvertakenError } from "./range-pages.ts";
 import { RangeResponses } from "./range-response.ts";
-import { openEmptyEnds, putOf, rangeOf, stepOf, transactionOf } from "./store-steps.ts";
+import { putOf, rangeOf, stepOf, transactionOf } from "./store-steps.ts";
 
 /** How often a call begins, if compactions take the revision at which it reads its pages. */
 const ATTEMPTS_MAX = 4;
@@ -41,7 +41,6 @@ export class KvService {
   }
 
   async range(range: RangeRequest, call: Call): Promise<object> {
-    openEmptyEnds([range]);
     return await this.#withRanges(call, async (responses) => {
       const result = await this.#store.runAlone(firstPageOf(this.#store, rangeOf(range)));
       return { ...(await responses.complete(range, result)), header: this.#store.header(result.revision) };
@@ -69,8 +68,6 @@ export class KvService {
   }
 
   async txn(request: TxnRequest, call: Call): Promise<object> {
-    const ranges = [...request.success, ...request.failure].map(({ range }) => range ?? null);
-    if (ranges.every((range) => range !== null)) openEmptyEnds([...request.compare, ...ranges]);
     return await this.#withRanges(call, async (responses) => {
       const { revision, answer } = await this.#store.ask(transactionOf(request), "transaction");
       return {

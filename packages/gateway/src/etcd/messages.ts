@@ -29,8 +29,7 @@ export interface KeyValue extends Omit<Revisions, "lease" | "chosenLease"> {
  */
 export interface KeyRange {
   readonly key: Uint8Array;
-  /** Null in a range or a comparison without the field. */
-  readonly rangeEnd: Uint8Array | null;
+  readonly rangeEnd: Uint8Array;
 }
 
 export interface RangeRequest extends KeyRange {
@@ -79,7 +78,6 @@ export interface TxnRequest {
 }
 
 export interface WatchCreate extends KeyRange {
-  readonly rangeEnd: Uint8Array;
   readonly startRevision: Int64;
   readonly progressNotify: boolean;
   /** The types of the events to leave out. */

@@ -1,6 +1,9 @@
 import protobuf from "protobufjs";
 
-/** The messages of etcd's v3 API that the gateway reads or writes, with etcd's field numbers. */
+/**
+ * The messages of etcd's v3 API that the gateway reads or writes, with etcd's field numbers. No field is
+ * `optional`, because some clients send a field's default and others leave it out, with the same meaning.
+ */
 const SCHEMA = `syntax = "proto3";
 enum SortOrder { NONE = 0; ASCEND = 1; DESCEND = 2; }
 enum SortTarget { KEY = 0; VERSION = 1; CREATE = 2; MOD = 3; VALUE = 4; }
@@ -15,7 +18,7 @@ message Empty {}
 message HeaderResponse { Header header = 1; }
 
 message RangeRequest {
-  bytes key = 1; optional bytes rangeEnd = 2; int64 limit = 3; int64 revision = 4; SortOrder sortOrder = 5; SortTarget sortTarget = 6;
+  bytes key = 1; bytes rangeEnd = 2; int64 limit = 3; int64 revision = 4; SortOrder sortOrder = 5; SortTarget sortTarget = 6;
   bool keysOnly = 8; bool countOnly = 9;
   int64 minModRevision = 10; int64 maxModRevision = 11; int64 minCreateRevision = 12; int64 maxCreateRevision = 13;
 }
@@ -29,7 +32,7 @@ message DeleteResponse { Header header = 1; int64 deleted = 2; repeated KeyValue
 message Compare {
   enum Result { EQUAL = 0; GREATER = 1; LESS = 2; NOT_EQUAL = 3; }
   enum Target { VERSION = 0; CREATE = 1; MOD = 2; VALUE = 3; LEASE = 4; }
-  Result result = 1; Target target = 2; bytes key = 3; optional bytes rangeEnd = 64;
+  Result result = 1; Target target = 2; bytes key = 3; bytes rangeEnd = 64;
   oneof operand { int64 version = 4; int64 createRevision = 5; int64 modRevision = 6; bytes value = 7; int64 lease = 8; }
 }
 message RequestOp {

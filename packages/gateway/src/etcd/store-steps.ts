@@ -50,16 +50,6 @@ export function intervalOfRange(range: KeyRange): Interval {
   return { start, end: toStoredKey(end).subarray(0, KEY_BYTES_MAX + 1) };
 }
 
-/**
- * In a call that only reads, etcd takes an empty `rangeEnd` as an open end if the client has sent the field,
- * which clients in JavaScript do. Changes such ranges to their usual form.
- */
-export function openEmptyEnds(ranges: readonly KeyRange[]): void {
-  for (const range of ranges) {
-    if (range.rangeEnd?.length === 0) Object.assign(range, { rangeEnd: Uint8Array.of(0) });
-  }
-}
-
 export function stepOf(operation: RequestOp): EtcdStep {
   if (operation.put) return putOf(operation.put);
   if (operation.range) return rangeOf(operation.range);
@@ -178,7 +168,7 @@ function writesOf(branch: readonly RequestOp[]): Writes {
 
 /** Gives a zero byte as the end of a range no special meaning, like etcd's search for duplicates. */
 function literalIntervalOf({ key, rangeEnd }: KeyRange): Interval {
-  return { start: key, end: rangeEnd === null || rangeEnd.length === 0 ? joinBytes(key, [0]) : rangeEnd };
+  return { start: key, end: rangeEnd.length === 0 ? joinBytes(key, [0]) : rangeEnd };
 }
 
 export function checkedKeyToPut<Key extends Uint8Array>(key: Key): Key {

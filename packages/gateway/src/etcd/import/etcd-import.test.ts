@@ -3,10 +3,11 @@ import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { encodeGet, encodePut } from "@destiny/core/key-value/key-value";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
 import { BearerToken } from "../../http/bearer-token.ts";
 import { openEtcdServer } from "../etcd-server.ts";
 import { EtcdStore } from "../etcd-store.ts";
+import { KvService } from "../kv-service.ts";
 import { abandonImport, EtcdImport } from "./etcd-import.ts";
 import { EtcdSource } from "./etcd-source.ts";
 import { ImportTarget } from "./import-target.ts";
@@ -18,6 +19,19 @@ const ID = "7587869753155541507";
 const A = { key: btoa("a") };
 const LEASED = { key: btoa("\xff"), value: btoa("leased"), lease: ID };
 const int64 = (value: number) => ({ toNumber: () => value, toString: () => `${value}` });
+
+// As in etcd 3.7, a range with `keys_only` has no leases.
+beforeEach(() => {
+  const { range } = KvService.prototype;
+  vi.spyOn(KvService.prototype, "range").mockImplementation(async function (this: KvService, request, call) {
+    const response: { kvs?: object[] } = await range.call(this, request, call);
+    return request.keysOnly
+      ? { ...response, kvs: response.kvs?.map((kv) => ({ ...kv, lease: 0 })) }
+      : response;
+  });
+});
+
+afterEach(() => void vi.restoreAllMocks());
 
 async function openStore(token?: BearerToken) {
   const memory = new StoreInMemory();
@@ -204,11 +218,24 @@ test("at feature level 5 the store stays open, and a failed import says so", asy
   expect(await run()).toMatchObject({ keys: 2, leases: 1 });
 });
 
-test("an import leaves out the keys of a lease that ends in etcd meanwhile", async () => {
-  const { from, run, duringCopy } = await prepare();
-  duringCopy(() => from.ask("lease/revoke", { ID }));
-  expect(await run()).toMatchObject({ keys: 1, leases: 0, expired: 1 });
-});
+test.each(["before", "during"])(
+  "an import leaves out only the keys of a lease that ends in etcd %s the copy",
+  async (moment) => {
+    const { from, to, source, run } = await prepare();
+    await from.ask("lease/grant", { ID: "7", TTL: 600 });
+    await from.ask("kv/put", { key: btoa("ending"), lease: "7" });
+    // The import asks for each of the two leases before the copy, and again when it copies the lease's first key.
+    const grantedTtl = source.grantedTtl.bind(source);
+    let questions = 0;
+    vi.spyOn(source, "grantedTtl").mockImplementation(async (id) => {
+      if (`${id}` === "7") questions += 1;
+      if (questions === (moment === "before" ? 1 : 2)) await from.ask("lease/revoke", { ID: "7" });
+      return grantedTtl(id);
+    });
+    expect(await run()).toMatchObject({ keys: 2, leases: 1, expired: 1 });
+    expect((await to.ask("kv/range", ALL)).kvs).toMatchObject([A, LEASED]);
+  },
+);
 
 test("keys that expire in the store before the import ends do not count as copied", async () => {
   const { to, source, run } = await prepare();

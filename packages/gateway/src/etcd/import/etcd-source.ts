@@ -65,15 +65,17 @@ export class EtcdSource {
     return { revision: header.revision.toNumber(), clusterId: header.clusterId.toString() };
   }
 
-  /** All entries at a revision, in the order of their keys. */
-  async *entries(revision: number, keysOnly = false): AsyncGenerator<SourceEntry> {
+  /**
+   * All entries at a revision, in the order of their keys. It always reads the values, because etcd 3.7 leaves
+   * the leases out of a range with `keys_only`.
+   */
+  async *entries(revision: number): AsyncGenerator<SourceEntry> {
     for (let key: Uint8Array = ZERO; ;) {
       const { kvs, more } = await this.#call<Page>("KV/Range", {
         key,
         rangeEnd: ZERO,
         limit: PAGE_KEYS,
         revision,
-        keysOnly,
       });
       yield* kvs;
       const last = kvs.at(-1);

@@ -47,7 +47,7 @@ export class SourceSurvey {
     if (revision === this.revision) return revision;
     const advice = "in etcd during the import: stop etcd's clients";
     const counts = new Map<string, number>();
-    for await (const { key, lease, modRevision } of source.entries(revision, true)) {
+    for await (const { key, lease, modRevision } of source.entries(revision)) {
       if (modRevision.toNumber() > this.revision) throw new Error(`${nameOf(key)} was written ${advice}`);
       counts.set(`${lease}`, (counts.get(`${lease}`) ?? 0) + 1);
     }

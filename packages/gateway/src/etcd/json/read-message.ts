@@ -21,9 +21,8 @@ function longNumberAsText(_: string, value: unknown, { source = "" }: { source?:
 }
 
 /**
- * Drops unknown fields and an empty `range_end`. The library's option for unknown fields would also drop a
- * mistyped name of an enum's value, and so change what a transaction compares. `exact` is `json` with long
- * numbers as texts.
+ * Drops unknown fields. The library's option for unknown fields would also drop a mistyped name of an enum's
+ * value, and so change what a transaction compares. `exact` is `json` with long numbers as texts.
  */
 function knownFieldsOf(type: protobuf.Type, json: unknown, exact: unknown): unknown {
   if (typeof json !== "object" || json === null) return json;
@@ -33,7 +32,7 @@ function knownFieldsOf(type: protobuf.Type, json: unknown, exact: unknown): unkn
     // Of a field's two names, the one in camel case wins.
     const name = field.protoName in json ? field.protoName : field.jsonName;
     const value = fieldValueOf(field, (json as Fields)[name], (exact as Fields)[name]);
-    if (value !== null && (field.name !== "rangeEnd" || value !== "")) known[field.name] = value;
+    if (value !== null) known[field.name] = value;
   }
   if (type.name === "Compare") dropOtherOperands(type, known);
   return known;
