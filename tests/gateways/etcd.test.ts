@@ -223,7 +223,7 @@ test("a client that asks as 0.4.0 does is told to upgrade for a large value, and
 test("the gateway is the only member, has a status, and needs the token", async () => {
   const { members } = await client.cluster.memberList({});
   expect(members).toMatchObject([{ name: "destiny-gateway", clientURLs: [`http://${endpoint}`] }]);
-  expect(await client.maintenance.status()).toMatchObject({ version: "3.5.24", leader: members[0]?.ID });
+  expect(await client.maintenance.status()).toMatchObject({ version: "3.7.5", leader: members[0]?.ID });
   await until("the log names the flag", () => gateway.command.stderr.includes("--advertise-client-urls"));
   await expect(client.maintenance.defragment()).rejects.toThrow(/not capable: .* destiny compact/);
   const stranger = new Etcd3({ hosts: endpoint, auth: { username: "any", password: "another-password" } });
@@ -406,6 +406,8 @@ test("the systemd unit's example serves etcd's API with both gateways' URLs, pro
   const statusOf = async (path: string): Promise<number> => (await fetch(`${probes}${path}`)).status;
   for (const path of ["/readyz", "/livez", "/health?exclude=NOSPACE&serializable=false"])
     await until(`${path} succeeds`, async () => (await statusOf(path)) === 200);
+  for (const path of ["/readyz/linearizable_read", "/livez/serializable_read", "/readyz?exclude=non_learner"])
+    expect(await (await fetch(`${probes}${path}`)).text()).toBe("ok\n");
   for (const path of ["/kv/from", "/v3/kv/range", "/status"]) expect(await statusOf(path)).toBe(404);
   const [byName] = await once(getHttp(`${probes}/livez`, { headers: { host: "unit.test" } }), "response");
   expect(byName.resume().statusCode).toBe(200);

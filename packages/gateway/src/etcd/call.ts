@@ -29,6 +29,9 @@ export interface Call {
   end(error?: GrpcError): void;
 }
 
+/** Sends one response of a stream, and resolves when the client has read enough of the responses, or has gone. */
+export type Send = (response: object) => Promise<void>;
+
 /** A signal that aborts when the call closes. */
 export function closingOf(call: Call): AbortSignal {
   const closed = new AbortController();

@@ -1,5 +1,5 @@
 import type { EtcdStep } from "@destiny/core/key-value/etcd/requests";
-import type { Call } from "./call.ts";
+import type { Call, Send } from "./call.ts";
 import { Contenders, intervalOfKey } from "./contenders.ts";
 import { GrpcError, Status } from "./errors.ts";
 import { type Header, type Int64, leaseFieldOf, numberOf } from "./messages.ts";
@@ -68,15 +68,16 @@ export class ElectionService {
   }
 
   /**
-   * Yields the leader's value at each change. A value that is replaced before it is read is left out, as
+   * Sends the leader's value at each change. A value that is replaced before it is read is left out, as
    * etcd's API allows.
    */
-  async *observe({ name }: LeaderRequest, call: Call): AsyncGenerator<object> {
+  async observe({ name }: LeaderRequest, call: Call, send: Send): Promise<void> {
     const contenders = new Contenders(this.#settings, name, call);
     for (let sent = ""; ;) {
       const { revision, kv } = await contenders.first();
       const version = `${kv?.modRevision} ${kv?.key.join()}`;
-      if (kv !== undefined && version !== sent) yield { header: this.#settings.store.header(revision), kv };
+      if (kv !== undefined && version !== sent)
+        await send({ header: this.#settings.store.header(revision), kv });
       sent = version;
       await contenders.awaitChange(kv?.key, revision);
     }

@@ -1,17 +1,21 @@
+import { hash } from "node:crypto";
 import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { Random } from "@destiny/core/kernel/random";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
 import { encodePut } from "@destiny/core/key-value/key-value";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import protobuf from "protobufjs";
 import { afterEach, expect, test, vi } from "vitest";
 import { AddressShares } from "../http/address-shares.ts";
 import { BearerToken } from "../http/bearer-token.ts";
 import { type EtcdServerOptions, openEtcdServer } from "./etcd-server.ts";
+import { GrpcCall } from "./grpc/grpc-call.ts";
 import type { GrpcServer } from "./grpc/grpc-server.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 import { messageType } from "./schema.ts";
@@ -21,6 +25,7 @@ import { messageType } from "./schema.ts";
 const TYPES: Readonly<Record<string, readonly [string, string]>> = {
   "KV/Put": ["PutRequest", "PutResponse"],
   "KV/Range": ["RangeRequest", "RangeResponse"],
+  "KV/RangeStream": ["RangeRequest", "RangeStreamResponse"],
   "KV/DeleteRange": ["DeleteRequest", "DeleteResponse"],
   "KV/Txn": ["TxnRequest", "TxnResponse"],
   "Watch/Watch": ["WatchRequest", "WatchResponse"],
@@ -73,7 +78,9 @@ function frame(message: Uint8Array, length = message.length): Buffer {
   return framed;
 }
 
-function encode(method: string, request: object): Buffer {
+/** Bytes are sent as they are. */
+function encode(method: string, request: object): Uint8Array {
+  if (request instanceof Uint8Array) return request;
   return frame(
     messageType(TYPES[method]?.[0] ?? "Empty")
       .encode(request)
@@ -133,7 +140,7 @@ class Call {
 /** Resolves with the response, or with the status of a failed call. */
 async function ask(method: string, request: object, headers: object = {}): Promise<unknown> {
   const call = new Call(method, headers);
-  call.stream.end(request instanceof Uint8Array ? request : encode(method, request));
+  call.stream.end(encode(method, request));
   const status = await call.status;
   return status === "0" ? call.responses[0] : status;
 }
@@ -254,6 +261,56 @@ test.each([
   },
 );
 
+/** A field of a message, which is sent also if it is empty. */
+function field(number: number, ...content: readonly Uint8Array[]): Uint8Array {
+  return protobuf.Writer.create()
+    .uint32(8 * number + 2)
+    .bytes(Buffer.concat(content))
+    .finish();
+}
+
+test("a range_end that is sent empty means one key in every request", async () => {
+  await open();
+  for (const key of "bcde") await ask("KV/Put", { key: b(key) });
+  const only = (key: string): Uint8Array => Buffer.concat([field(1, b(key)), field(2)]);
+  const onlyB = { count: 1, kvs: [{ key: b("b") }] };
+  expect(await ask("KV/Range", frame(only("b")))).toMatchObject(onlyB);
+  expect(await ask("KV/RangeStream", frame(only("b")))).toMatchObject({ rangeResponse: onlyB });
+  expect(await ask("KV/Range", frame(only("a")))).toEqual({ header: expect.anything() });
+
+  // If the version of "a" is 0, read "b".
+  const reading = Buffer.concat([field(1, field(3, b("a")), field(64)), field(2, field(1, only("b")))]);
+  const read = { succeeded: true, responses: [{ range: onlyB }] };
+  expect(await ask("KV/Txn", frame(reading))).toMatchObject(read);
+  expect(await ask("KV/Txn", frame(field(2, field(4, reading))))).toMatchObject({
+    responses: [{ txn: read }],
+  });
+
+  const watch = new Call("Watch/Watch");
+  await watch.ask(frame(field(1, only("c"))));
+  expect(await ask("KV/DeleteRange", frame(only("b")))).toMatchObject({ deleted: 1 });
+  const deleted = { responses: [{ delete: { deleted: 1 } }] };
+  expect(await ask("KV/Txn", frame(field(2, field(3, only("c")))))).toMatchObject(deleted);
+  const nested = field(2, field(4, field(2, field(3, only("d")))));
+  expect(await ask("KV/Txn", frame(nested))).toMatchObject({ responses: [{ txn: deleted }] });
+  expect(await ask("KV/Range", ALL)).toMatchObject({ kvs: [{ key: b("e") }] });
+  watch.stream.write(encode("Watch/Watch", { progress: {} }));
+  while (watch.responses.at(-1)?.["watchId"] !== -1) await once(watch.stream, "data");
+  expect(watch.responses.flatMap(({ events }) => events ?? [])).toMatchObject([{ kv: { key: b("c") } }]);
+});
+
+test("a watch from a negative revision is refused, and its stream goes on", async () => {
+  await open();
+  const watch = new Call("Watch/Watch");
+  expect(await watch.ask({ create: { ...ALL, startRevision: -1 } })).toMatchObject({
+    watchId: -1,
+    created: true,
+    canceled: true,
+    cancelReason: "etcdserver: mvcc: required revision has been compacted",
+  });
+  expect(await watch.ask({ create: ALL })).toEqual({ header: expect.anything(), created: true });
+});
+
 test("a read that the store puts off for a deletion is repeated as a query", async () => {
   await open();
   await ask("KV/Put", PUT);
@@ -371,6 +428,113 @@ test.each([
     expect([await ask("KV/Range", { ...ALL, revision })]).toMatchObject([result]);
   },
 );
+
+interface Chunk {
+  readonly kvs?: readonly { readonly key: Buffer; readonly value?: Buffer }[];
+}
+
+/** The responses of a call of `RangeStream`, and its status. */
+async function streamRange(request: object): Promise<{ chunks: Chunk[]; status: string }> {
+  const call = new Call("KV/RangeStream");
+  call.stream.end(encode("KV/RangeStream", request));
+  const status = await call.status;
+  return { chunks: call.responses.map(({ rangeResponse }) => rangeResponse as Chunk), status };
+}
+
+/** Puts keys from "100" on, each with a value of its own, of which 17 fill a large page. */
+async function openWithPages(count: number, level = 7): Promise<void> {
+  await open({ rules: () => rulesOf(store) });
+  store.featureLevel = level;
+  for (let i = 0; i < count; i += 1) {
+    const put = { key: b(`${100 + i}`), value: Buffer.alloc(100_000, i), lease: 0 };
+    store.apply(encodeEtcdRequest({ type: "puts", puts: [put] }));
+  }
+}
+
+/** A response with the digest of each value, which is quick to compare. */
+function digested({ kvs = [], ...rest }: Chunk): object {
+  return { ...rest, kvs: kvs.map((kv) => ({ ...kv, value: kv.value && hash("md5", kv.value) })) };
+}
+
+test("the responses of RangeStream together are the response of Range", async () => {
+  await openWithPages(22);
+  const { chunks: whole } = await streamRange(ALL);
+  expect(whole.flatMap(({ kvs = [] }) => kvs.map(({ key }) => Number(`${key}`) - 100))).toEqual([
+    ...Array(22).keys(),
+  ]);
+  expect(whole.length).toBeGreaterThan(2);
+  const firstPage = whole[0]?.kvs?.length ?? 0;
+  for (const options of [
+    {},
+    ...[1, firstPage - 1, firstPage, firstPage + 1, 21, 22, 23].map((limit) => ({ limit })),
+    { revision: 6, sortOrder: 1 },
+    { keysOnly: true, limit: 5 },
+    { countOnly: true, limit: 5 },
+    { key: b("2") },
+  ]) {
+    const { chunks, status } = await streamRange({ ...ALL, ...options });
+    const merged = { ...chunks.at(-1), kvs: chunks.flatMap(({ kvs = [] }) => kvs) };
+    const expected = (await ask("KV/Range", { ...ALL, ...options })) as Chunk;
+    expect([status, digested(merged)], JSON.stringify(options)).toEqual(["0", digested(expected)]);
+    for (const chunk of chunks.slice(0, -1)) expect(Object.keys(chunk)).toEqual(["kvs"]);
+    expect("kvs" in (chunks.at(-1) ?? {}), "the last response has keys").toBe(merged.kvs.length > 0);
+  }
+});
+
+test("RangeStream refuses other orders and filters, and has the errors of Range", async () => {
+  await openWithPages(1);
+  for (const options of [
+    { sortOrder: 2 },
+    { sortTarget: 3 },
+    { minModRevision: 1 },
+    { maxCreateRevision: 1 },
+  ])
+    expect(await ask("KV/RangeStream", { ...ALL, ...options })).toMatch(/^12 .*use Range$/);
+  expect(await ask("KV/RangeStream", {})).toBe("3 etcdserver: key is not provided");
+  expect(await ask("KV/RangeStream", { ...ALL, revision: 9 })).toMatch(/^11 .*future revision/);
+});
+
+test.each([
+  { level: 7, status: /^0$/, last: { header: { revision: 23 }, count: 22 } },
+  { level: 4, status: /^11 .*compacted$/, last: undefined },
+])(
+  "at level $level, RangeStream has no key of a later revision after a put and a compaction",
+  async ({ level, status, last }) => {
+    await openWithPages(22, level);
+    const query = store.query.bind(store);
+    vi.spyOn(store, "query").mockImplementationOnce((...given) => {
+      const answer = query(...given);
+      store.apply(encodePut("1200", b("later")));
+      store.apply(encodeEtcdRequest({ type: "compact", revision: 24 }));
+      return answer;
+    });
+    const streamed = await streamRange(ALL);
+    expect(streamed.status).toMatch(status);
+    expect([streamed.chunks.at(-1)]).toMatchObject([last]);
+    expect(streamed.chunks.flatMap(({ kvs = [] }) => kvs)).toHaveLength(last?.count ?? 0);
+  },
+);
+
+test("RangeStream reads no further page while its client reads nothing, and counts the pages that it holds", async () => {
+  await openWithPages(22, 4);
+  const stalled = Promise.withResolvers<void>();
+  const resumed = Promise.withResolvers<void>();
+  vi.spyOn(GrpcCall.prototype, "drained").mockImplementation(() => {
+    stalled.resolve();
+    return resumed.promise;
+  });
+  const hold = vi.spyOn(GrpcCall.prototype, "hold");
+  const queries = vi.spyOn(store, "query");
+  const streamed = streamRange(ALL);
+  await stalled.promise;
+  await ask("KV/Range", { key: b("absent") });
+  expect(queries, "two pages of the stream, and the other call").toHaveBeenCalledTimes(3);
+  resumed.resolve();
+  const { chunks } = await streamed;
+  expect(chunks.flatMap(({ kvs = [] }) => kvs)).toHaveLength(22);
+  const held = hold.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0);
+  expect(Math.floor(held / 100_000)).toBe(2 * (chunks[0]?.kvs?.length ?? 0));
+});
 
 test("every call for data needs the token, which Authenticate gives for the password", async () => {
   const token = "a-token-of-some-length";

@@ -1,7 +1,7 @@
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
 import { AddressShares } from "../http/address-shares.ts";
 import type { BearerToken } from "../http/bearer-token.ts";
-import type { Call } from "./call.ts";
+import type { Call, Send } from "./call.ts";
 import type { CallType } from "./call-metrics.ts";
 import { ElectionService } from "./election-service.ts";
 import { etcdError, GrpcError, Status } from "./errors.ts";
@@ -24,9 +24,13 @@ import { createWatchSettings } from "./watch/watch-settings.ts";
 import { type WatchSettings, WatchStream } from "./watch/watch-stream.ts";
 
 /** These methods need no token. etcdctl lists the members before it authenticates. */
-const OPEN_PATHS = ["Auth/Authenticate", "Cluster/MemberList", "Health/Check", "Health/Watch"].map(
-  grpcPathOf,
-);
+const OPEN_PATHS = [
+  "Auth/Authenticate",
+  "Auth/AuthStatus",
+  "Cluster/MemberList",
+  "Health/Check",
+  "Health/Watch",
+].map(grpcPathOf);
 
 export interface EtcdServerOptions
   extends EtcdContext,
@@ -102,6 +106,7 @@ function dataMethods(
   return {
     ...queueMethods({ ...watching, places: new AddressShares(GRPC_LIMITS.waitersMax) }),
     "KV/Range": unary("RangeRequest", "RangeResponse", kv.range.bind(kv)),
+    "KV/RangeStream": serverStreaming("RangeRequest", "RangeStreamResponse", kv.rangeStream.bind(kv)),
     "KV/Put": unary("PutRequest", "PutResponse", kv.put.bind(kv)),
     "KV/DeleteRange": unary("DeleteRequest", "DeleteResponse", kv.deleteRange.bind(kv)),
     "KV/Txn": unary("TxnRequest", "TxnResponse", kv.txn.bind(kv)),
@@ -193,16 +198,16 @@ function streaming(
 function serverStreaming(
   request: string,
   response: string,
-  handler: (request: never, call: Call) => AsyncIterable<object>,
+  handler: (request: never, call: Call, send: Send) => Promise<void>,
 ): Method {
   const method = streaming(request, response, async ({ call, requests, send }) => {
     const given: unknown[] = [];
     for await (const each of requests) if (given.push(each) > 1) break;
     if (given.length !== 1) throw new GrpcError(Status.InvalidArgument, "the method takes one request");
-    for await (const each of handler(given[0] as never, call)) {
+    await handler(given[0] as never, call, async (each) => {
       await send(each);
       await call.drained();
-    }
+    });
   });
   return { ...method, type: "server_stream" };
 }

@@ -1,6 +1,7 @@
 import type { StateSize } from "@destiny/core/service/interface/invocation";
 import { pauseInBackground } from "@destiny/system/time/waits";
-import type { Call } from "./call.ts";
+import { type Answer, JSON_TYPE } from "../http/answer.ts";
+import type { Call, Send } from "./call.ts";
 import { GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { MaintenanceService } from "./maintenance-service.ts";
@@ -53,20 +54,18 @@ export class HealthService {
     return this.#probe;
   }
 
-  /** The answer to `/health`, `/livez` or `/readyz`. */
-  async report(path: string, query: URLSearchParams): Promise<{ status: number; body: object }> {
-    const reason = await this.#trouble({
-      needsQuorum: path !== "/livez" && query.get("serializable") !== "true",
-      needsSpace: path === "/health" && !query.getAll("exclude").includes("NOSPACE"),
-    });
-    return { status: reason === "" ? 200 : 503, body: { health: `${reason === ""}`, reason } };
+  /** The answer to `/health`. */
+  async report(query: URLSearchParams): Promise<Answer> {
+    const found = query.get("serializable") === "true" ? "" : (await this.probe()).reason;
+    const reason = found === NO_SPACE && query.getAll("exclude").includes("NOSPACE") ? "" : found;
+    const body = JSON.stringify({ health: `${reason === ""}`, reason });
+    return { status: reason === "" ? 200 : 503, headers: JSON_TYPE, body };
   }
 
-  /** Why the gateway is not healthy; empty if it is. */
-  async #trouble(check: { readonly needsQuorum: boolean; readonly needsSpace: boolean }): Promise<string> {
-    if (!check.needsQuorum) return "";
+  /** Why the gateway cannot serve. A full store still serves, because clients must reach it to delete data. */
+  async unreadiness(): Promise<readonly string[]> {
     const { reason } = await this.probe();
-    return reason === NO_SPACE && !check.needsSpace ? "" : reason;
+    return reason === "" || reason === NO_SPACE ? [] : [reason];
   }
 
   async check({ service }: HealthRequest): Promise<object> {
@@ -74,18 +73,17 @@ export class HealthService {
     return { status: await this.#serving() };
   }
 
-  /** Yields the status, and then each change of it. */
-  async *watch({ service }: HealthRequest, call: Call): AsyncGenerator<object> {
+  /** Sends the status, and then each change of it. */
+  async watch({ service }: HealthRequest, call: Call, send: Send): Promise<void> {
     for (let sent = 0; !call.isOver; await pauseInBackground(this.#store.timing, REUSE_MILLIS)) {
       const status = service === "" ? await this.#serving() : Serving.UnknownService;
-      if (status !== sent) yield { status };
+      if (status !== sent) await send({ status });
       sent = status;
     }
   }
 
-  /** A full store still serves, because clients must reach it to delete data. */
   async #serving(): Promise<number> {
-    return (await this.#trouble({ needsQuorum: true, needsSpace: false })) === "" ? Serving.Yes : Serving.No;
+    return (await this.unreadiness()).length === 0 ? Serving.Yes : Serving.No;
   }
 
   async #probeCluster(): Promise<Probe> {

@@ -1,7 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { BranchResult, KeysResult } from "@destiny/core/key-value/etcd/results";
 import { AddressShares } from "../http/address-shares.ts";
-import type { Call } from "./call.ts";
+import type { Call, Send } from "./call.ts";
+import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { requestAbout } from "./lease-service.ts";
 import { GRPC_LIMITS } from "./limits.ts";
@@ -17,7 +18,7 @@ import {
 import { PutBatcher } from "./put-batcher.ts";
 import { firstPageOf, OvertakenError } from "./range-pages.ts";
 import { RangeResponses } from "./range-response.ts";
-import { putOf, rangeOf, stepOf, transactionOf } from "./store-steps.ts";
+import { putOf, rangeOf, stepOf, streamedRangeOf, transactionOf } from "./store-steps.ts";
 
 /** How often a call begins, if compactions take the revision at which it reads its pages. */
 const ATTEMPTS_MAX = 4;
@@ -47,8 +48,19 @@ export class KvService {
     });
   }
 
+  /** The client may have a part of the range, so a stream whose revision is lost cannot begin again. */
+  async rangeStream(range: RangeRequest, call: Call, send: Send): Promise<void> {
+    const first = await this.#store.runAlone(firstPageOf(this.#store, streamedRangeOf(range)));
+    const responses = new RangeResponses(this.#store, call, this.#memory);
+    try {
+      await responses.stream(range, first, (rangeResponse) => send({ rangeResponse }));
+    } catch (error) {
+      throw error instanceof OvertakenError ? etcdError("compacted") : error;
+    }
+  }
+
   async put(put: PutRequest): Promise<object> {
-    // Outside a transaction, etcd reports a missing lease before a missing key.
+    // etcd reports a missing lease before a missing key, and the store does the opposite.
     if (put.ignoreValue && numberOf(put.lease) !== 0) {
       await this.#store.ask(requestAbout(put.lease, "timeToLive"), "lease");
     }

@@ -5,10 +5,12 @@ import type { EtcdStore } from "./etcd-store.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 
 /**
- * Clients choose features by this version. From 3.5.13 on, Kubernetes relies on an answer to each request for
- * a watch's progress.
+ * The release of etcd that the gateway follows. Clients choose features by it: Go's client can refuse old
+ * versions, and Kubernetes relies on an answer to each request for a watch's progress.
  */
-export const ETCD_VERSION = "3.5.24";
+export const ETCD_VERSION = "3.7.5";
+/** What etcd reports as the version of its cluster and of its storage. */
+export const ETCD_MINOR_VERSION: string = ETCD_VERSION.replace(/\d+$/, "0");
 
 const AlarmAction = { Get: 0, Deactivate: 2 } as const;
 const AlarmType = { Any: 0, NoSpace: 1 } as const;
@@ -34,6 +36,8 @@ export class MaintenanceService {
     return {
       header: this.#store.header(revision),
       version: ETCD_VERSION,
+      storageVersion: ETCD_MINOR_VERSION,
+      downgradeInfo: { enabled: false },
       leader: id,
       raftIndex: revision,
       raftAppliedIndex: revision,

@@ -7,7 +7,7 @@ const PACKAGES = new Map([
   ["Health", "grpc.health.v1"],
 ]);
 
-/** Clients for etcd 3.3 and earlier use the longer prefixes, and etcd3gw does so by default. */
+/** Clients for etcd 3.3 and earlier use the longer prefixes, and so does etcd3gw 2.0 by default. */
 const JSON_PATH = /^\/v3(?:alpha|beta)?\/(?:kv\/(?=lease\/))?(.+)$/;
 
 /** The method at each path of the JSON API. */

@@ -23,9 +23,12 @@ interface RangeContext {
   readonly ahead: ReadAhead;
 }
 
-/** Takes the pages of a range in their order. `sizesSuffice` is asked before each page is requested. */
+/**
+ * Takes the pages of a range in their order. The next page waits for a promise that `visit` returns.
+ * `sizesSuffice` is asked before each page is requested.
+ */
 interface Visitor {
-  readonly visit: (page: Page) => void;
+  readonly visit: (page: Page) => unknown;
   readonly sizesSuffice?: (() => boolean) | undefined;
 }
 
@@ -62,17 +65,17 @@ export class RangePages {
   }
 
   /** Visits the pages in their order. `sizesSuffice` is asked before each further page. */
-  async all(visit: (page: Page) => void, sizesSuffice?: () => boolean): Promise<void> {
+  async all(visit: Visitor["visit"], sizesSuffice?: () => boolean): Promise<void> {
     let cuts: readonly Cut[] = [];
-    const count = (page: Page): void => {
+    const count = (page: Page): unknown => {
       this.count += page.count;
       // The keys are views of the whole page.
       cuts = page.cuts?.map(({ key, take }) => ({ key: new Uint8Array(key), take })) ?? [];
-      visit(page);
+      return visit(page);
     };
     const visitor = { visit: count, sizesSuffice };
     try {
-      count(this.#first);
+      await count(this.#first);
       let rest = restOf({ ...this.#step, revision: this.#revision }, this.#first);
       while (rest !== null) {
         const isDivided: boolean = rest.take > 0 && sizesSuffice?.() !== true;
@@ -113,7 +116,7 @@ export class RangePages {
   /** Visits one page, and returns the rest of the range. */
   async #advance(step: EtcdRange, visitor: Visitor): Promise<EtcdRange | null> {
     const page = await this.#request(step, visitor.sizesSuffice?.());
-    visitor.visit(page);
+    await visitor.visit(page);
     return restOf(step, page);
   }
 
@@ -131,7 +134,7 @@ export class RangePages {
     for await (const read of this.#context.ahead.inOrder(reads)) {
       const { section } = read;
       if (read.page === null) return { ...section, keys: { start: section.keys.start, end } };
-      visitor.visit(read.page);
+      await visitor.visit(read.page);
       const rest = restOf(section, read.page);
       // The loop would hold this page while it waits for the next.
       read.page = null;

@@ -4,7 +4,7 @@ import type { EtcdRange } from "@destiny/core/key-value/etcd/requests";
 import type { KeysResult } from "@destiny/core/key-value/etcd/results";
 import type { Listed } from "@destiny/core/key-value/results";
 import type { AddressShares } from "../http/address-shares.ts";
-import type { Call } from "./call.ts";
+import type { Call, Send } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { encodedBytesOf } from "./grpc/long-encoding.ts";
@@ -58,7 +58,8 @@ export class RangeResponses {
   readonly #call: Call;
   readonly #keptBytes: AddressShares;
   readonly #ahead: ReadAhead;
-  #sortedBytes = 0;
+  /** The most memory that the call has needed to sort or stream keys. */
+  #heldBytes = 0;
   #encodedBytes = 0;
   #isLong = false;
 
@@ -83,6 +84,27 @@ export class RangeResponses {
       SORT_TARGETS[request.sortTarget] === "key" && !(isDescending(request) && numberOf(request.limit) > 0);
     const selected = await (followsPages ? this.#measure(request, pages) : this.#sort(request, pages));
     return { header, ...selected, count: pages.count };
+  }
+
+  /**
+   * Sends a range in the order of its keys, page by page, as fast as `send` resolves. Only the last response has
+   * the header, the count and `more`. That response has keys unless the whole range has none, because
+   * Kubernetes takes `more` without keys for an error.
+   */
+  async stream(request: RangeRequest, first: KeysResult, send: Send): Promise<void> {
+    const pages = this.#pagesOf(rangeOf(request), first);
+    let left = limitOf(request);
+    let unsent: readonly Listed[] = [];
+    await pages.all(async (page) => {
+      const entries = page.entries.slice(0, Math.max(0, left));
+      left -= page.entries.length;
+      if (entries.length === 0) return;
+      this.#holdAtLeast(memoryOf(unsent) + memoryOf(entries));
+      if (unsent.length > 0) await send({ kvs: keyValuesOf(request, unsent) });
+      unsent = entries;
+    });
+    const header = this.#store.header(first.revision);
+    await send({ header, kvs: keyValuesOf(request, unsent), more: left < 0, count: pages.count });
   }
 
   /**
@@ -175,7 +197,7 @@ export class RangeResponses {
   async #sort(request: RangeRequest, pages: RangePages): Promise<Selected> {
     const wanted: number = limitOf(request) + 1;
     const best: Listed[] = [];
-    let bytes = this.#sortedBytes;
+    let bytes = this.#heldBytes;
     await pages.all((page) => {
       const entries = page.entries.filter(filterOf(request)).map(copyOf);
       best.push(...entries);
@@ -185,10 +207,15 @@ export class RangeResponses {
         const limit = `a call may sort ${GRPC_LIMITS.sortedBytesMax} bytes`;
         throw etcdError("too large", `${limit}: give a lower limit, or sort by ascending keys`);
       }
-      if (bytes > this.#sortedBytes) this.#call.hold(bytes - this.#sortedBytes);
-      this.#sortedBytes = Math.max(this.#sortedBytes, bytes);
+      this.#holdAtLeast(bytes);
     });
     return sorted(request, best);
+  }
+
+  #holdAtLeast(bytes: number): void {
+    if (bytes <= this.#heldBytes) return;
+    this.#call.hold(bytes - this.#heldBytes);
+    this.#heldBytes = bytes;
   }
 }
 

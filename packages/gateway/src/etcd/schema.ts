@@ -23,6 +23,7 @@ message RangeRequest {
   int64 minModRevision = 10; int64 maxModRevision = 11; int64 minCreateRevision = 12; int64 maxCreateRevision = 13;
 }
 message RangeResponse { Header header = 1; repeated KeyValue kvs = 2; bool more = 3; int64 count = 4; }
+message RangeStreamResponse { RangeResponse rangeResponse = 1; }
 message PutRequest {
   bytes key = 1; bytes value = 2; int64 lease = 3; bool prevKv = 4; bool ignoreValue = 5; bool ignoreLease = 6;
 }
@@ -77,9 +78,11 @@ message LeaderResponse { Header header = 1; KeyValue kv = 2; }
 
 message Member { uint64 id = 1; string name = 2; repeated string clientUrls = 4; }
 message MembersResponse { Header header = 1; repeated Member members = 2; }
+message DowngradeInfo { bool enabled = 1; }
 message StatusResponse {
   Header header = 1; string version = 2; uint64 leader = 4; uint64 raftIndex = 5; uint64 raftTerm = 6; uint64 raftAppliedIndex = 7;
-  int64 dbSize = 3; repeated string errors = 8; int64 dbSizeInUse = 9; int64 dbSizeQuota = 12;
+  int64 dbSize = 3; repeated string errors = 8; int64 dbSizeInUse = 9; string storageVersion = 11; int64 dbSizeQuota = 12;
+  DowngradeInfo downgradeInfo = 13;
 }
 message Alarm { enum Type { NONE = 0; NOSPACE = 1; CORRUPT = 2; } uint64 memberId = 1; Type alarm = 2; }
 message AlarmRequest { enum Action { GET = 0; ACTIVATE = 1; DEACTIVATE = 2; } Action action = 1; Alarm.Type alarm = 3; }

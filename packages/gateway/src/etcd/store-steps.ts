@@ -71,13 +71,10 @@ export function rangeOf(request: RangeRequest): EtcdRange {
   const order = SORT_ORDERS[request.sortOrder];
   const target = SORT_TARGETS[request.sortTarget];
   if (order === undefined || target === undefined) throw etcdError("invalid sort");
-  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision, keysOnly, countOnly } =
-    request;
-  const isFiltered = [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
-    (each) => numberOf(each) !== 0,
-  );
-  // Without an order, etcd sorts only the first keys by the target. One more key than the limit shows whether there are more.
-  const needsAll = isFiltered || order === "descending" || (order === "ascending" && target !== "key");
+  const { keysOnly, countOnly } = request;
+  // Without an order, etcd 3.7 sorts only the first keys by the target. One more key than the limit shows whether there are more.
+  const needsAll =
+    isFiltered(request) || order === "descending" || (order === "ascending" && target !== "key");
   const limit = numberOf(request.limit);
   const take = needsAll || limit <= 0 ? NUMBER_MAX : limit + 1;
   const revision = Math.max(0, numberOf(request.revision));
@@ -88,6 +85,26 @@ export function rangeOf(request: RangeRequest): EtcdRange {
     take: countOnly ? 0 : take,
     withValues: !keysOnly || target === "value",
   };
+}
+
+/** As {@link rangeOf}, for the method `RangeStream`. */
+export function streamedRangeOf(request: RangeRequest): EtcdRange {
+  const range = rangeOf(request);
+  const isSorted =
+    SORT_TARGETS[request.sortTarget] !== "key" || SORT_ORDERS[request.sortOrder] === "descending";
+  if (isSorted || isFiltered(request))
+    throw new GrpcError(
+      Status.Unimplemented,
+      "RangeStream sends keys in ascending order, without filters by revision: use Range",
+    );
+  return range;
+}
+
+function isFiltered(request: RangeRequest): boolean {
+  const { minModRevision, maxModRevision, minCreateRevision, maxCreateRevision } = request;
+  return [minModRevision, maxModRevision, minCreateRevision, maxCreateRevision].some(
+    (each) => numberOf(each) !== 0,
+  );
 }
 
 export function putOf({ key, value, lease, prevKv, ignoreValue, ignoreLease }: PutRequest): EtcdPut {

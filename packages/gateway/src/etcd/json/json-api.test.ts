@@ -153,13 +153,18 @@ test("calls for data need the token, health does not, and a watch ends when its 
     error: "etcdserver: user name is empty",
   });
   expect(await ask("/v3/kv/put", KEY, { Authorization: "wrong" })).toMatchObject({ status: 401, code: 16 });
-  expect(await ask("/version")).toMatchObject({ etcdcluster: "3.5.0" });
+  expect(await ask("/version")).toEqual({
+    status: 200,
+    etcdserver: "3.7.5",
+    etcdcluster: "3.7.0",
+    storage: "3.7.0",
+  });
+  expect(await ask("/v3/auth/status", "")).toMatchObject({ enabled: true });
   expect(await ask("/health")).toMatchObject({ status: 200, health: "true" });
   expect(await checkHealth()).toBe(1);
   const headers = {
     Authorization: (await ask("/v3/auth/authenticate", { name: '"}', password: "secret" })).token,
   };
-  expect(await ask("/v3/auth/status", "", headers)).toMatchObject({ enabled: true });
   const next = await stream("/v3/watch", JSON.stringify(WATCH).repeat(2), headers);
   expect([await next(), await next()]).toMatchObject([
     { result: { created: true } },
@@ -167,7 +172,7 @@ test("calls for data need the token, health does not, and a watch ends when its 
   ]);
   onRevoked.mock.calls[0]?.[1]();
   expect(await next()).toMatchObject({
-    error: { grpc_code: 16, http_code: 401, message: "etcdserver: invalid auth token" },
+    error: { code: 16, grpc_code: 16, http_code: 401, message: "etcdserver: invalid auth token" },
   });
 });
 
@@ -248,6 +253,9 @@ test("a full quota or disk raises the alarm NOSPACE until there is room, and lev
   const alarms = async (): Promise<unknown> => (await ask("/v3/maintenance/alarm", {})).alarms;
   store.size = { ...store.size, quotaBytes: 1_050 };
   expect(await ask("/v3/maintenance/status", {})).toMatchObject({
+    version: "3.7.5",
+    storageVersion: "3.7.0",
+    downgradeInfo: {},
     dbSize: "2000",
     dbSizeInUse: "1000",
     dbSizeQuota: "1050",
@@ -255,7 +263,7 @@ test("a full quota or disk raises the alarm NOSPACE until there is room, and lev
   });
   expect(await alarms()).toEqual([{ memberID: expect.any(String), alarm: "NOSPACE" }]);
   expect(await ask("/health")).toEqual({ status: 503, health: "false", reason: "ALARM NOSPACE" });
-  for (const path of ["/health?exclude=NOSPACE", "/readyz"]) expect((await ask(path)).status).toBe(200);
+  for (const path of ["/health?exclude=NOSPACE", "/readyz"]) expect((await send(path)).statusCode).toBe(200);
   for (const action of ["ACTIVATE", "DEACTIVATE"])
     expect((await ask("/v3/maintenance/alarm", { action, alarm: "NOSPACE" })).error).toContain(
       "destiny quota",
@@ -272,14 +280,50 @@ test("a gateway without answers of the cluster is alive but not healthy, and a w
   await open();
   bed.beforeExecution = () => Promise.reject(etcdError("timed out"));
   const answers = await Promise.all(
-    ["/health", "/readyz", "/livez", "/health?serializable=true"].map((path) => ask(path)),
+    ["/health", "/readyz", "/livez", "/health?serializable=true"].map((path) => send(path)),
   );
-  expect(answers.map(({ status }) => status)).toEqual([503, 503, 200, 200]);
+  expect(answers.map(({ statusCode }) => statusCode)).toEqual([503, 503, 200, 200]);
   expect(await checkHealth()).toBe(2);
   const watch = dialHttp2("application/grpc")("/grpc.health.v1.Health/Watch", Buffer.alloc(5));
   expect((await once(watch, "data"))[0].at(-1)).toBe(2);
   bed.beforeExecution = undefined;
   expect((await once(watch, "data"))[0].at(-1)).toBe(1);
+});
+
+async function probe(path: string): Promise<string> {
+  const response = await send(path);
+  return `${response.statusCode} ${await text(response)}`;
+}
+
+test("a healthy gateway passes each of etcd's checks, and lists them on request", async () => {
+  await open();
+  for (const check of ["data_corruption", "serializable_read", "linearizable_read", "non_learner"])
+    expect(await probe(`/readyz/${check}?verbose`)).toBe(`200 [+]${check} ok\nok\n`);
+  for (const path of ["/livez", "/livez/serializable_read", "/readyz", "/readyz?exclude=unknown"])
+    expect(await probe(path)).toBe("200 ok\n");
+  expect(await probe("/readyz?verbose&exclude=non_learner&exclude=data_corruption")).toBe(
+    "200 [+]serializable_read ok\n[+]linearizable_read ok\nok\n",
+  );
+  expect((await send("/readyz")).headers["content-type"]).toBe("text/plain; charset=utf-8");
+  for (const path of ["/livez/linearizable_read", "/readyz/unknown", "/readyz/"])
+    expect(await probe(path)).toMatch(/^404 /);
+});
+
+test("without answers of the cluster, only the check linearizable_read fails", async () => {
+  await open();
+  bed.beforeExecution = () => Promise.reject(etcdError("timed out"));
+  const failure = "[-]linearizable_read failed: RANGE ERROR:etcdserver: request timed out\n";
+  expect(await probe("/readyz?exclude=data_corruption")).toBe(
+    `503 [+]serializable_read ok\n${failure}[+]non_learner ok\n`,
+  );
+  for (const query of ["", "?exclude=linearizable_read"])
+    expect(await probe(`/readyz/linearizable_read${query}`)).toBe(`503 ${failure}`);
+  for (const path of [
+    "/readyz?exclude=linearizable_read",
+    "/readyz/serializable_read",
+    "/livez/serializable_read",
+  ])
+    expect(await probe(path)).toBe("200 ok\n");
 });
 
 test("an election passes to the next candidate at a resignation, and an observer from before it sees each leader's value", async () => {

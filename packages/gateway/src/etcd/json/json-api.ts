@@ -1,7 +1,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { AddressShares } from "../../http/address-shares.ts";
-import { METRICS_TYPE } from "../../http/answer.ts";
+import { type Answer, JSON_TYPE, METRICS_TYPE } from "../../http/answer.ts";
 import { mayBeBrowser } from "../../http/browser-headers.ts";
 import { withoutQuery } from "../../http/target.ts";
 import type { Call } from "../call.ts";
@@ -9,13 +9,18 @@ import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
 import type { GrpcMethod, GrpcServerOptions } from "../grpc/grpc-server.ts";
 import type { HealthService } from "../health-service.ts";
 import { GRPC_LIMITS, JSON_LIMITS } from "../limits.ts";
-import { ETCD_VERSION } from "../maintenance-service.ts";
+import { ETCD_MINOR_VERSION, ETCD_VERSION } from "../maintenance-service.ts";
 import { grpcPathOfJson, refusalOf } from "../method-names.ts";
+import { answerChecks, CHECK_PATHS } from "./health-checks.ts";
 import { JsonCall } from "./json-call.ts";
 import { errorBodyOf, requestsOf } from "./json-codec.ts";
 
 const STATUS_PATHS = ["/version", "/health", "/livez", "/readyz", "/metrics"];
-const VERSIONS = JSON.stringify({ etcdserver: ETCD_VERSION, etcdcluster: ETCD_VERSION.replace(/\d+$/, "0") });
+const VERSIONS = JSON.stringify({
+  etcdserver: ETCD_VERSION,
+  etcdcluster: ETCD_MINOR_VERSION,
+  storage: ETCD_MINOR_VERSION,
+});
 
 type Kind = "calls" | "streams" | "probes";
 
@@ -79,7 +84,7 @@ export class JsonApi {
       return call.finish(415, errorBodyOf(Status.InvalidArgument, `${path} takes gRPC; JSON is under /v3/`));
     const grpcPath = grpcPathOfJson(path) ?? "";
     const method = this.#options.methods.get(grpcPath);
-    if (method === undefined && !STATUS_PATHS.includes(path)) {
+    if (method === undefined && !STATUS_PATHS.includes(path) && !CHECK_PATHS.has(path)) {
       const paths = `this port serves etcd's API under /v3/, and ${STATUS_PATHS.join(", ")}`;
       throw refusalOf(path) ?? new GrpcError(Status.NotFound, `no such path: ${paths}`);
     }
@@ -90,7 +95,11 @@ export class JsonApi {
     }
     if (method === undefined) {
       const query = new URLSearchParams(url.slice(path.length));
-      return this.#counted("probes", call, () => this.#serveStatus(call, response, path, query));
+      return this.#counted("probes", call, async () => {
+        const { status, headers: own, body } = await this.#answerStatus(path, query);
+        for (const [name, value] of Object.entries(own)) response.setHeader(name, value);
+        call.finish(status, `${body}`);
+      });
     }
     call.isStreaming = "streaming" in method;
     // Any site can make its visitor's browser post to a port of the visitor's machine.
@@ -99,19 +108,12 @@ export class JsonApi {
     await this.#counted(call.isStreaming ? "streams" : "calls", call, () => serveMethod(call, method));
   }
 
-  async #serveStatus(
-    call: JsonCall,
-    response: ServerResponse,
-    path: string,
-    query: URLSearchParams,
-  ): Promise<void> {
-    if (path === "/version") return call.finish(200, VERSIONS);
-    if (path === "/metrics") {
-      response.setHeader("Content-Type", METRICS_TYPE);
-      return call.finish(200, await this.#options.metrics());
-    }
-    const { status, body } = await this.#options.health.report(path, query);
-    call.finish(status, JSON.stringify(body));
+  async #answerStatus(path: string, query: URLSearchParams): Promise<Answer> {
+    const { health, metrics } = this.#options;
+    if (path === "/version") return { status: 200, headers: JSON_TYPE, body: VERSIONS };
+    if (path === "/metrics")
+      return { status: 200, headers: { "Content-Type": METRICS_TYPE }, body: await metrics() };
+    return path === "/health" ? health.report(query) : answerChecks(path, query, () => health.unreadiness());
   }
 
   /** A call counts until its work is done and its response has closed. */

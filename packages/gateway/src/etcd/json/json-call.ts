@@ -205,7 +205,8 @@ export class JsonCall implements Call {
     const status = HTTP_STATUS[code] ?? 500;
     if (!this.isOver) this.status = code;
     if (this.isStreaming && !this.#isMidway) {
-      const statuses = `"grpc_code":${code},"http_code":${status},"http_status":"${http.STATUS_CODES[status]}"`;
+      // etcd names the status `code` from 3.6 on. Clients for earlier versions read the other three fields.
+      const statuses = `"code":${code},"grpc_code":${code},"http_code":${status},"http_status":"${http.STATUS_CODES[status]}"`;
       this.finish(status, `{"error":{${statuses},"message":${JSON.stringify(message)}}}\n`);
     } else if (!this.#response.headersSent) this.finish(status, errorBodyOf(code, message));
     // A client must not take a part of a long response for the whole.

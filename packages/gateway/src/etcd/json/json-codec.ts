@@ -31,7 +31,7 @@ export function requestsOf(type: protobuf.Type, body: string, countMax: number):
   return requests;
 }
 
-/** The body of a unary call that has failed with a status of gRPC. */
+/** The body of a unary call that has failed with a status of gRPC. Clients for etcd below 3.6 read `error`. */
 export function errorBodyOf(code: number, message: string): string {
   return JSON.stringify({ error: message, code, message });
 }

@@ -119,8 +119,8 @@ export class WatchStream {
     if (refusal !== null) return this.#refuse(revision, refusal);
     const id = numberOf(request.watchId) === 0 ? this.#newId() : request.watchId;
     this.#send(revision, { watchId: id, created: true });
-    if (plan.firstRevision < compacted || numberOf(request.startRevision) < 0) {
-      this.#send(0, { watchId: id, canceled: true, compactRevision: Math.max(1, compacted) });
+    if (plan.firstRevision < compacted) {
+      this.#send(0, { watchId: id, canceled: true, compactRevision: compacted });
     } else if (!call.isOver) void this.#runWatch(id, request, plan, this.#settings.places.take(call.address));
   }
 
@@ -163,7 +163,8 @@ export class WatchStream {
   }
 
   #refusalOf(request: WatchCreate): string | null {
-    const { rangeEnd, watchId } = request;
+    const { rangeEnd, watchId, startRevision } = request;
+    if (numberOf(startRevision) < 0) return etcdError("compacted").message;
     const isBounded = rangeEnd.length > 0 && compareBytes(rangeEnd, LOWEST_KEY) !== 0;
     if (isBounded && compareBytes(startOf(request), rangeEnd) >= 0) return "mvcc: watcher range is empty";
     if (numberOf(watchId) !== 0 && this.#watches.has(`${watchId}`))

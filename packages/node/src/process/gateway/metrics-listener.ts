@@ -1,7 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { StatusBackend } from "@destiny/gateway/backend/backend";
 import type { HealthService } from "@destiny/gateway/etcd/health-service";
-import { type Answer, answerIfRead, json } from "@destiny/gateway/http/answer";
+import { answerChecks, CHECK_PATHS } from "@destiny/gateway/etcd/json/health-checks";
+import { type Answer, answerIfRead } from "@destiny/gateway/http/answer";
 import { HttpError } from "@destiny/gateway/http/http-error";
 import { withoutQuery } from "@destiny/gateway/http/target";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "@destiny/gateway/http-gateway";
@@ -39,9 +40,10 @@ export function openMetricsListener(options: Options): Promise<HttpGateway> {
 /** Probes that were written for etcd have queries, so no query is refused. */
 async function answerOf({ url = "" }: IncomingMessage, { backend, health }: Options): Promise<Answer> {
   const path = withoutQuery(url);
-  if (path === "/health" && health !== undefined) {
-    const { status, body } = await health.report(path, new URLSearchParams(url.slice(path.length)));
-    return json(body, {}, status);
+  if (health !== undefined) {
+    const query = new URLSearchParams(url.slice(path.length));
+    if (path === "/health") return health.report(query);
+    if (CHECK_PATHS.has(path)) return answerChecks(path, query, () => backend.unreadiness());
   }
   const handler = path === "/status" ? undefined : STATUS_HANDLERS.get(path);
   if (handler !== undefined) return handler({ ...backend, metrics: () => metricsOf(backend) });
