@@ -89,7 +89,7 @@ export const ETCD_METHODS: Table = {
   pattern: /"([A-Z]\w+\/[A-Z]\w+)"/g,
   rows: [
     [
-      "KV/Range KV/Put KV/DeleteRange KV/Txn KV/Compact Watch/Watch Lock/Lock Lock/Unlock",
+      "KV/Range KV/RangeStream KV/Put KV/DeleteRange KV/Txn KV/Compact Watch/Watch Lock/Lock Lock/Unlock",
       TOKEN_HOLDER,
       SAME,
     ],
@@ -103,8 +103,8 @@ export const ETCD_METHODS: Table = {
       TOKEN_HOLDER,
       SAME,
     ],
-    ["Maintenance/Status Maintenance/Alarm Auth/AuthStatus", TOKEN_HOLDER, SAME],
-    ["Auth/Authenticate Cluster/MemberList Health/Check Health/Watch", "anybody", SAME],
+    ["Maintenance/Status Maintenance/Alarm", TOKEN_HOLDER, SAME],
+    ["Auth/Authenticate Auth/AuthStatus Cluster/MemberList Health/Check Health/Watch", "anybody", SAME],
   ],
 };
 
