@@ -97,7 +97,7 @@ describe.each(versionsOf("etcdctl", "version"))("etcdctl %s", (_, path) => {
       new RegExp(`^[\\da-f]+, started, destiny-gateway, , http://${endpoint}, false\n$`),
     );
     expect(await etcdctl("endpoint health --cluster")).toContain(`http://${endpoint} is healthy`);
-    expect(await etcdctl("endpoint status")).toMatch(/3\.5\.24, [\d.]+ [kM]?B, true/);
+    expect(await etcdctl("endpoint status")).toMatch(/3\.7\.5, [\d.]+ [kM]?B, true/);
     expect(await etcdctl("get ctl/a", "", "another-password")).toContain("authentication failed");
     expect(await etcdctl("defrag")).toMatch(/not capable: .* destiny compact/);
   });
