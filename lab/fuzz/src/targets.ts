@@ -20,6 +20,7 @@ export const TARGETS: readonly Target[] = [
   { name: "storage", load: () => import("./targets/storage.ts") },
   { name: "exports", load: () => import("./targets/exports.ts") },
   { name: "documents", load: () => import("./targets/documents.ts") },
+  { name: "sealed", load: () => import("./targets/sealed.ts") },
   { name: "signer", load: () => import("./targets/signer.ts") },
   { name: "http2", load: () => import("./targets/http2.ts") },
   { name: "http", load: () => import("./targets/http.ts") },

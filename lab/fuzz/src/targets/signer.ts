@@ -8,6 +8,7 @@ import { FrameCutter } from "@destiny/signer/connection/frames";
 import * as protocol from "@destiny/signer/connection/protocol";
 import * as journal from "@destiny/signer/journal/journal-record";
 import { scanJournal } from "@destiny/signer/journal/journal-scan";
+import { decodeSlot, encodeSlot } from "@destiny/signer/journal/rollback-guard";
 import { assertSameBytes, canonical, chunksOf, decoder, lenient, streamsOf } from "../codecs.ts";
 import type { Parsers } from "../parser.ts";
 import { bytes, DIGEST } from "../samples.ts";
@@ -87,6 +88,11 @@ export const PARSERS: Parsers = {
   advanced: canonical(protocol.decodeAdvanced, protocol.encodeAdvanced, [true]),
   "journal's header": lenient(journal.decodeHeader, writeHeader, [header]),
   "journal's records": { samples: [records], errors: [ConfigurationError], parse: readRecords },
+  "rollback guard": lenient(
+    (input) => decodeSlot(journal.withChecksum(input)),
+    (slot) => encodeSlot(slot).subarray(0, -4),
+    [{ turn: 1, epoch: 2, records: 3 }],
+  ),
   "attestation report": {
     samples: [emptyReport()],
     errors: [EvidenceRefused],

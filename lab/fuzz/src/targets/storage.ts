@@ -1,10 +1,13 @@
 // The files of a replica's store. Their checksums stop mutations, so these parsers compute them for the fuzzer.
 import assert from "node:assert/strict";
+import { crc32 } from "node:zlib";
 import * as log from "@destiny/core/log/log-format";
 import { decodeHead, encodeHead } from "@destiny/core/log/log-index";
+import { Writer } from "@destiny/core/wire/writer";
 import * as packs from "@destiny/node/store/attachments/pack";
 import { bodyAt, frameOf } from "@destiny/node/store/audit/frame";
 import { checkNodes, HEADER_BYTES, nodesOf, pageHead } from "@destiny/node/store/checks/tree-page";
+import { decodeRecords, encodeRecords } from "@destiny/node/store/log/result-records";
 import { decoder, lenient } from "../codecs.ts";
 import type { Parsers } from "../parser.ts";
 import { bytes, DIGEST } from "../samples.ts";
@@ -52,6 +55,13 @@ function readDatabasePage(input: Uint8Array): unknown {
   return nodes !== null && checkNodes(page, nodes) ? nodes : null;
 }
 
+/** Reads the input as the body of one record of the result log, and then as further records. */
+function readResults(input: Uint8Array): unknown {
+  const [record] = decodeRecords(new Writer().bytes(input).u32(crc32(input)).raw(input).finish());
+  if (record !== undefined) assert.deepEqual([...decodeRecords(encodeRecords([record]))], [record]);
+  return record;
+}
+
 /** A leaf of LMDB with one node, which has no key and no value. */
 function databaseLeaf(): Buffer {
   const page = Buffer.alloc(PAGE_BYTES);
@@ -62,6 +72,7 @@ function databaseLeaf(): Buffer {
 
 const records = [1, 2].map((seq) => ({ key: { instance: 0, kind: 1, seq }, value: bytes(9) }));
 const group = log.encodeGroup({ ...START, salt: SALT, position: 1, records }, checksum);
+const results = encodeRecords([{ seq: 1, entry: 2, batch: 3, results: [4, 5], writes: 6, state: null }]);
 const spans = new Map([[1, { first: 2, last: 9 }]]);
 const place = packs.encodeEntry(DIGEST, { entry: 0, offset: packs.DIRECTORY_BYTES, length: 9 });
 
@@ -80,5 +91,6 @@ export const PARSERS: Parsers = {
     (input) => bodyAt(Buffer.from(input), 0),
     [Buffer.concat(frameOf(bytes(20)))],
   ),
+  "record of the result log": { samples: [results.subarray(4, -4)], errors: [], parse: readResults },
   "page of the database": { samples: [databaseLeaf()], errors: [], parse: readDatabasePage },
 };

@@ -39,6 +39,8 @@ export class RollbackGuardLost extends Error {
   override readonly name = "RollbackGuardLost";
 }
 
+type Slot = JournalMark & { readonly turn: number };
+
 const SECTOR = 512;
 const SLOT_BYTES = 22;
 const CLAIM_AT: number = 2 * SECTOR;
@@ -123,14 +125,23 @@ export class FileGuard implements RollbackGuard {
 }
 
 function writeSlot(file: number, turn: number, mark: JournalMark): void {
-  const slot = withChecksum(Writer.pooled(18).u48(turn).u48(mark.epoch).u48(mark.records).finish());
+  const slot = encodeSlot({ turn, epoch: mark.epoch, records: mark.records });
   writeSync(file, slot, 0, slot.length, (turn % 2) * SECTOR);
 }
 
-/** Turn 0 if the slot is damaged or was never written. */
-function readSlot(file: number, slot: 0 | 1): JournalMark & { readonly turn: number } {
+function readSlot(file: number, slot: 0 | 1): Slot {
   const bytes = new Uint8Array(SLOT_BYTES);
   readSync(file, bytes, 0, SLOT_BYTES, slot * SECTOR);
+  return decodeSlot(bytes);
+}
+
+/** The bytes of a slot, with their checksum. */
+export function encodeSlot({ turn, epoch, records }: Slot): Uint8Array {
+  return withChecksum(Writer.pooled(18).u48(turn).u48(epoch).u48(records).finish());
+}
+
+/** Gives turn 0 if the slot is damaged or was never written. */
+export function decodeSlot(bytes: Uint8Array): Slot {
   try {
     const input = new Reader(checked(bytes));
     return { turn: input.u48(), epoch: input.u48(), records: input.u48() };

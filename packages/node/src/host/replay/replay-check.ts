@@ -7,7 +7,8 @@ import { withoutVersion } from "@destiny/core/service/interface/version-tag";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import { decodeUserOperation, type UserOperation } from "@destiny/core/wire/clients/user-operations";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import type { EntryResults, ResultLog } from "../../store/log/result-log.ts";
+import type { ResultLog } from "../../store/log/result-log.ts";
+import type { EntryResults } from "../../store/log/result-records.ts";
 import type { StateChecksums } from "./state-checksums.ts";
 
 export interface ReplayCheckOptions {

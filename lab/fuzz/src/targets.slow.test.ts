@@ -29,7 +29,7 @@ test("a target has each decoder that the product exports", () => {
   })) {
     const module = path.replace("/src", "").replace(/\.ts$/, "");
     const source = readFileSync(join(PACKAGES, path), "latin1");
-    for (const [name] of source.matchAll(/(?<=^export function )decode[A-Z]\w*/gm))
+    for (const [name] of source.matchAll(/(?<=^export function\*? )decode[A-Z]\w*/gm))
       if (!targets.some((text) => text.includes(`/${module}"`) && new RegExp(`\\b${name}\\b`).test(text)))
         missing.push(`${module}: ${name}`);
   }
