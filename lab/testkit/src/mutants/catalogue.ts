@@ -12,6 +12,7 @@ import { EMBEDDED_SIGNER_BUGS } from "./bugs/embedded-signer.ts";
 import { EPOCH_BUGS } from "./bugs/epochs.ts";
 import { LIVE_QUERY_BUGS } from "./bugs/live-queries.ts";
 import { LOG_BUGS } from "./bugs/log.ts";
+import { LOST_QUORUM_BUGS } from "./bugs/lost-quorum.ts";
 import { ONCE_FOUND_BUGS } from "./bugs/once-found.ts";
 import { ORDERED_BUGS } from "./bugs/ordered-collections.ts";
 import { ORDERING_BUGS } from "./bugs/ordering.ts";
@@ -62,6 +63,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...USER_BUGS,
   ...ATTACHMENT_BUGS,
   ...LIVE_QUERY_BUGS,
+  ...LOST_QUORUM_BUGS,
   ...UNANIMOUS_READ_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,

@@ -140,7 +140,7 @@ export class Replica {
       window: batches.window,
     });
     const status = createStatusExchange(context, { orderer, silence, checkpointer });
-    const queries = createQueries(context, state, { orderer, checkpointer });
+    const queries = createQueries(context, state, { orderer, checkpointer, status });
     const reads = createReads(context, state, { queries });
 
     this.#orderer = orderer;
@@ -315,6 +315,7 @@ export class Replica {
       cache: this.#checkpointer.cache,
       queuedBytes: this.#handler.queuedBytes,
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
+      isCurrent: this.queries.isCurrent,
       peers: this.#status.peers,
       transfer: this.#checkpointer.transfer,
       transfers: this.#transferCount,

@@ -77,6 +77,7 @@ export function coreStatusOf({ driver: { replica }, epoch }: EpochRun): ReplicaS
     transfer,
     transfers: 0,
     lag: null,
+    isCurrent: false,
     commands: 0,
     clients: 0,
     queuedBytes: 0,

@@ -7,6 +7,7 @@ import type { MessageTable } from "../../wire/peers/message-table.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { Status } from "../../wire/peers/progress.ts";
 import type { Anchors } from "../checkpoints/anchors.ts";
+import { Confirmations } from "./confirmations.ts";
 import type { Silence } from "./silence.ts";
 
 /**
@@ -48,6 +49,7 @@ export class StatusExchange {
   readonly #orderer: Orderer;
   readonly #anchors: Anchors;
   readonly #silence: Silence;
+  readonly #confirmations: Confirmations;
   readonly #messages: MessageTable;
   readonly #pulls = new Map<ReplicaId, number>();
   readonly #progress = new Map<ReplicaId, PeerProgress>();
@@ -67,7 +69,13 @@ export class StatusExchange {
     this.#orderer = orderer;
     this.#anchors = anchors;
     this.#silence = silence;
+    this.#confirmations = new Confirmations(faults);
     this.#messages = messages;
+  }
+
+  /** Whether a quorum has lately reported no slot that this replica has not executed. */
+  get isConfirmed(): boolean {
+    return this.#confirmations.confirms(this.#orderer.executed);
   }
 
   /**
@@ -89,6 +97,7 @@ export class StatusExchange {
   /** Starts a new status period: resets the pull quotas and ages the peers' reports. */
   renew(): void {
     this.#silence.renew();
+    this.#confirmations.renew();
     this.#pulls.clear();
     this.#earlierExecutedByPeer = this.#executedByPeer;
     this.#executedByPeer = new Map();
@@ -105,6 +114,7 @@ export class StatusExchange {
 
   onStatus(from: ReplicaId, status: Status): void {
     this.#silence.onStatus(from);
+    this.#confirmations.onStatus(from, status.executed);
     this.#progress.set(from, { peer: from, executed: status.executed, stable: status.stable });
     this.#executedByPeer.set(from, status.executed);
     const { newest } = this.#anchors;

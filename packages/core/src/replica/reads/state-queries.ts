@@ -74,6 +74,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
   >;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
+  readonly status: { readonly isConfirmed: boolean };
 }
 
 /**
@@ -113,7 +114,7 @@ export class StateQueries {
       keyAgreement: this.#mayVouch ? options.keyAgreement : undefined,
       readerOf: (key) => (this.admits(key) ? this.#runner.callerOf(key) : null),
       actsAs: (key, expected) => state.users?.actsAs(key, expected) !== false,
-      isServing: () => this.hasReached(START),
+      isServing: () => this.isCurrent,
       position: () => this.#latestPosition,
       slots: () => ({ first: this.#lastEntry.seq, last: this.#finishedSlot }),
     });
@@ -167,6 +168,14 @@ export class StateQueries {
     const { state, checkpointer } = this.#options;
     if (state.epoch.hasEnded || checkpointer.transfer !== null) return false;
     return position.seq <= this.#finishedSlot || !isBefore(this.#lastEntry, position);
+  }
+
+  /**
+   * Whether a quorum confirms that the state is up to date. Feeds and readiness follow this rule, because a replica
+   * that is cut off cannot tell otherwise that it misses writes.
+   */
+  get isCurrent(): boolean {
+    return this.hasReached(START) && this.#options.status.isConfirmed;
   }
 
   /** The last position that the state includes. Null while the state is known to be out of date. */

@@ -231,7 +231,7 @@ export function createEpochs(
 export function createQueries(
   context: ReplicaContext,
   state: ExecutionState,
-  { orderer, checkpointer }: Pick<Parts, "orderer" | "checkpointer">,
+  { orderer, checkpointer, status }: Pick<Parts, "orderer" | "checkpointer" | "status">,
 ): StateQueries {
   const { self, faults, hash, parameters, outbox, port, jobs, clientPolicy, callerOf } = context;
   const { service, explainsFailures, onCall, onUserCall, clock, readCounts, runId, keyAgreement } = context;
@@ -256,6 +256,7 @@ export function createQueries(
     state,
     orderer,
     checkpointer,
+    status,
   });
 }
 

@@ -28,6 +28,8 @@ export interface ReplicaStatus {
   readonly queuedBytes: number;
   /** Slots by which the most advanced peer claims to be ahead; null while too few peers have answered. */
   readonly lag: number | null;
+  /** Whether a quorum confirms that the state is up to date. */
+  readonly isCurrent: boolean;
   /** The progress that each peer last reported. Peers that have not reported are omitted. */
   readonly peers: readonly PeerProgress[];
   /** The state that is being fetched from peers; null if none is. */

@@ -39,7 +39,7 @@ interface LiveFeedsOptions extends Callers {
   readerOf(client: Digest): Caller | null;
   /** Whether the key is the caller that it expects to be. A gateway can withhold a user's certificate. */
   actsAs(client: Digest, expected: ExpectedCaller | undefined): boolean;
-  /** False while the state is known to be out of date. */
+  /** Whether the replica is current. A client takes an open feed as proof of that, so there is none otherwise. */
   isServing(): boolean;
   position(): OrderPosition;
   slots(): SlotRange;
@@ -159,12 +159,12 @@ export class LiveFeeds {
   #review(feed: Feed): void {
     const age = this.#ticks - feed.since;
     const { waitTicks, longWaitTicks, abandonedTicks, unreadTicks } = LIVE_LIMITS;
-    if (!feed.isReady) {
+    if (!this.#options.isServing()) this.#refuse(feed);
+    else if (!feed.isReady) {
       if (age >= (feed.stream === undefined ? abandonedTicks : unreadTicks)) this.#refuse(feed);
     } else if (age >= (feed.waitsLong ? longWaitTicks : waitTicks)) {
       // An answer without hints shows the client that its feed works.
-      if (this.#options.isServing()) this.#unanswered.add(feed);
-      else this.#refuse(feed);
+      this.#unanswered.add(feed);
     }
   }
 
