@@ -24,12 +24,18 @@ export function Headline({ view: { remarks }, traffic }: HeadlineProps): JSX.Ele
           </p>
         ))}
       </div>
-      {traffic !== null && <Traffic traffic={traffic} />}
+      {traffic !== null && <Traffic traffic={traffic} isHealthy={first?.level === "good"} />}
     </section>
   );
 }
 
-function Traffic({ traffic: { on, answered, failed } }: { readonly traffic: TrafficReport }): JSX.Element {
+interface TrafficProps {
+  readonly traffic: TrafficReport;
+  /** Whether all replicas work, so that the others would go on without one. */
+  readonly isHealthy: boolean;
+}
+
+function Traffic({ traffic: { on, answered, failed }, isHealthy }: TrafficProps): JSX.Element {
   const { busy, failure, press } = useAction();
   return (
     <div class="traffic">
@@ -44,7 +50,7 @@ function Traffic({ traffic: { on, answered, failed } }: { readonly traffic: Traf
       </button>
       <span class="hint">
         {answered === 0
-          ? "Then kill a replica: the others go on."
+          ? isHealthy && "Then kill a replica: the others go on."
           : `${numberOf(answered)} answered, ${numberOf(failed)} failed`}
       </span>
       {failure !== "" && <span role="alert">{failure}</span>}

@@ -6,6 +6,7 @@ import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeSurvival } from "@destiny/node/genesis/survival";
+import type { ProcessReport } from "@destiny/node/live/live-report";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import type { Placement } from "@destiny/operator/local/placement";
@@ -16,9 +17,15 @@ import { regionsOf } from "../wan/regions.ts";
 import { localAdviceOf } from "./local-advice.ts";
 
 /** Says whether the cluster goes on without a lost replica, and how to start that replica. */
-export function describeRest(cluster: LocalCluster, lost: number, isWatched: boolean): string {
+export function describeRest(
+  cluster: LocalCluster,
+  processes: readonly ProcessReport[],
+  lost: number,
+  isWatched: boolean,
+): string {
   const { n, f, quorum } = cluster.description.faults;
-  const size = membersLeft(cluster);
+  // A process that is frozen or still starting does not vote.
+  const size = processes.filter(({ state }) => state === "running").length;
   const again = isWatched
     ? "start it again on the page"
     : `start it again with: destiny start --config ${shellWord(cluster.replicaDirectory(lost))}`;

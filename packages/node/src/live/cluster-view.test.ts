@@ -212,6 +212,42 @@ test("replicas that all answer have no quorum if they are cut off from each othe
   expect(view({ statuses: [status(0), ...waiting] }).says).toMatch(/^No quorum: 1 of 3/);
 });
 
+test("commands go on only while a quorum votes", () => {
+  const starting = processes({ 0: "starting", 1: "starting", 2: "starting" });
+  expect(view({ statuses: [], processes: starting }).says).toMatch(/^No quorum: 0 of 3 replicas work/);
+  const returning = processes({ 1: "starting", 2: "killed" });
+  expect(view({ statuses: [status(0)], processes: returning }).says).toMatch(/^No quorum: 1 of 3/);
+  const saysWith = (change: Partial<StatusReport>): string =>
+    view({ statuses: [status(0), status(1, change), status(2, change)] }).says;
+  expect(saysWith({ current: false })).toMatch(/^No quorum: 1 of 3/);
+  expect(saysWith({ transfer: { seq: 128, pages: 256, pagesDone: 4 } })).toMatch(/^No quorum: 1 of 3/);
+  expect(saysWith({ lag: null })).toMatch(/^No quorum: fewer/);
+  // One faulty peer can claim any progress.
+  expect(saysWith({ lag: 500, current: true })).toMatch(/^Commands go on/);
+  expect(view({ statuses: [status(0), status(1)], processes: processes({ 2: "starting" }) }).says).toBe(
+    "Commands go on. Replica 2 is starting.",
+  );
+});
+
+test("a replica that is starting does not count among those that may still fail", () => {
+  const statuses = [0, 1, 2].map((id) => status(id));
+  const others: ProcessReport[] = [
+    { replica: 3, state: "starting", since: at },
+    { replica: 4, state: "killed", since: at },
+  ];
+  const { says } = view({ cluster: { n: 5, f: 2, quorum: 3 }, statuses, processes: others });
+  expect(says).toContain("3 others go on. If one more fails, commands wait.");
+});
+
+test("a replica is not ready unless a quorum confirms it, however small its lag is", () => {
+  const behind = status(2, { lag: 1, current: false });
+  expect(unreadinessOf(behind)).toEqual(["no quorum confirms that it is up to date"]);
+  expect(view({ statuses: [status(0), status(1), behind] }).says).toBe(
+    "Commands go on. Replica 2 is possibly out of date.",
+  );
+  expect(unreadinessOf(status(2, { lag: 1, current: true }))).toEqual([]);
+});
+
 test("a replica that is not ready says what it waits for", () => {
   const reasonsOf = (change: Partial<StatusReport>): string => unreadinessOf(status(0, change)).join("; ");
   expect(reasonsOf({ lag: 3 })).toBe("");

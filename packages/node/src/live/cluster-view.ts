@@ -272,17 +272,25 @@ function describeDisagreement(statuses: readonly StatusReport[]): string | null 
   return `The replicas disagree: ${finding}. ${NO_QUORUM_REMEDY}`;
 }
 
-/**
- * A sentence that says that too few replicas can vote; null if there is a quorum. A replica cannot vote while
- * it is away, is cut off from the others, awaits admission, or lacks the state.
- */
+/** Obstacles despite which a replica votes. The other remarks say if its votes decide nothing. */
+const VOTING_OBSTACLES: ReadonlySet<Obstacle["kind"]> = new Set(["disagreement", "stalled", "lag"]);
+/** Obstacles that end as soon as the replica hears enough peers. */
+const ISOLATING_OBSTACLES: ReadonlySet<Obstacle["kind"]> = new Set(["no-quorum", "few-peers"]);
+
+/** Whether a replica counts towards a quorum, if obstacles of the `ignored` kinds are left aside. */
+function votes(
+  { condition, status, process }: ReplicaView,
+  ignored?: ReadonlySet<Obstacle["kind"]>,
+): boolean {
+  if (condition === "away" || process?.state === "starting") return false;
+  if (status === null) return condition !== "recovering";
+  return obstaclesOf(status).every(({ kind }) => VOTING_OBSTACLES.has(kind) || ignored?.has(kind));
+}
+
+/** A sentence that says that too few replicas can vote; null if there is a quorum. */
 function describeMissingQuorum({ replicas, cluster: { n, quorum } }: RemarkInput): string | null {
-  const present = replicas.filter(({ condition }) => condition !== "away");
-  const voting = present.filter(
-    ({ status }) => status === null || !(hasObstacle(status, "admission") || status.role === "fetching"),
-  );
-  const connected = voting.filter(({ status }) => status === null || !hasObstacle(status, "no-quorum"));
-  if (connected.length >= quorum) return null;
+  if (replicas.filter((replica) => votes(replica)).length >= quorum) return null;
+  const voting = replicas.filter((replica) => votes(replica, ISOLATING_OBSTACLES));
   if (voting.length >= quorum) {
     return `No quorum: fewer than ${quorum} of ${n} replicas reach each other. Commands wait until they do. Nothing is lost.`;
   }
@@ -309,16 +317,17 @@ function progressRemark(sight: RemarkInput): Remark {
   const { replicas, cluster } = sight;
   const { n, f, quorum } = cluster;
   const away = replicas.filter(({ condition }) => condition === "away");
-  const voting = replicas.filter(({ condition }) => condition === "working").length;
+  const voting = replicas.filter((replica) => votes(replica)).length;
   const absent = away.map(({ member, state }) => `Replica ${member} ${verbBefore(state)}${state}.`);
   const interruption = describeInterruption(sight, away);
   if (interruption !== null) return noticeRemark([...absent, interruption].join(" "));
   if (away.length > 0) {
-    const spare = n - away.length - quorum;
+    const spare = voting - quorum;
     const rest = spare > 0 ? `, and ${spare} more may fail.` : ". If one more fails, commands wait.";
-    return noticeRemark([...absent, `The other ${n - away.length} go on${rest}`].join(" "));
+    const others = voting + away.length === n ? `The other ${voting}` : `${voting} others`;
+    return noticeRemark([...absent, `${others} go on${rest}`].join(" "));
   }
-  if (voting < n) return noticeRemark("Commands go on.");
+  if (replicas.some(({ condition }) => condition !== "working")) return noticeRemark("Commands go on.");
   return { level: "good", text: `All ${n} replicas work. Any ${f === 1 ? "one" : f} of them may fail.` };
 }
 

@@ -27,7 +27,8 @@ export interface Obstacle {
     | "transfer"
     | "admission"
     | "few-peers"
-    | "lag";
+    | "lag"
+    | "unconfirmed";
   /** A few words for a table. */
   readonly state: string;
   /** A sentence for `/readyz`. */
@@ -40,13 +41,22 @@ const FETCHING_OBSTACLE: Obstacle = {
   reason: "it fetches the state with which this epoch began",
 };
 
-/** Why a replica does not serve commands, the most serious reason first; empty if the replica serves. */
+const UNCONFIRMED_OBSTACLE: Obstacle = {
+  kind: "unconfirmed",
+  state: "possibly out of date",
+  reason: "no quorum confirms that it is up to date",
+};
+
+/**
+ * Why a replica does not serve commands, the most serious reason first; empty if the replica serves. A replica that
+ * is not current never serves, even if no other check names the cause.
+ */
 export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
   if (status.disagreement)
     return [{ kind: "stopped", state: "disagrees", reason: describeDifference(status.disagreement) }];
   // A machine that fetches the state executes nothing, so the other checks do not apply.
   if (status.role === "fetching") return [transferObstacle(status) ?? FETCHING_OBSTACLE];
-  return [
+  const found = [
     disagreementObstacle,
     quorumObstacle,
     transferObstacle,
@@ -54,6 +64,7 @@ export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
     stallObstacle,
     lagObstacle,
   ].flatMap((check) => check(status) ?? []);
+  return found.length === 0 && status.current === false ? [UNCONFIRMED_OBSTACLE] : found;
 }
 
 function reachablePeers({ peers }: StatusReport): readonly ReplicaId[] {

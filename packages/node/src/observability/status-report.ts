@@ -136,6 +136,8 @@ export interface StatusReport
    * few peers are heard.
    */
   readonly lag: number | null;
+  /** Whether a quorum confirms that this replica's state is up to date. Absent up to version 0.9.0. */
+  readonly current?: boolean;
   /** Progress of the state transfer, in pages; null if there is no transfer. */
   readonly transfer: TransferProgress | null;
   readonly clients: number;
@@ -232,6 +234,7 @@ export function statusReport(
     stable,
     checkpoint: { seq: checkpoint.seq, digest: checkpoint.root === null ? null : toHex(checkpoint.root) },
     lag,
+    current: core.isCurrent,
     transfer,
     clients,
     oldClients: status.clients.oldClients,

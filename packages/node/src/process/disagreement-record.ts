@@ -48,6 +48,7 @@ export function recordDisagreement(
     queuedBytes: 0,
     oldClients: 0,
     lag: null,
+    current: false,
     transfer: null,
     change: null,
     disk: null,

@@ -334,7 +334,7 @@ function reportLoss(
   }
   switches.onLost(position);
   progress.line(`destiny: REPLICA ${lost.id} IS DOWN (${describeExit(exit)}), its log is ${lost.logPath}`);
-  progress.line(`destiny: ${describeRest(cluster, position, watch !== undefined)}`);
+  progress.line(`destiny: ${describeRest(cluster, switches.reports, position, watch !== undefined)}`);
   return true;
 }
 
