@@ -121,6 +121,7 @@ test.each([
       clock: () => clock,
       orderer: { executed: 1 },
       checkpointer: { transfer: null },
+      status: { isConfirmed: true },
     }).open({ caller: keyOf("reader"), operation: QUERY, after: START, isLocal, reply });
     expect(reply.mock.calls).toEqual([[needsSlot ? null : expect.anything()]]);
   },

@@ -2,6 +2,7 @@
 
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { LOST_MICROS } from "@destiny/core/kernel/flow";
+import { ROOT } from "@destiny/core/kernel/ids";
 import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { Assignments } from "@destiny/core/ordering/dqbft/assignments";
@@ -28,6 +29,7 @@ import { encodeBundle } from "@destiny/core/wire/clients/unanimous-reads";
 import { userIdOf } from "@destiny/core/wire/clients/user-id";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { AssignRequest } from "@destiny/core/wire/peers/messages";
+import { Status } from "@destiny/core/wire/peers/progress";
 import { digestOf as hash } from "@destiny/crypto/hash/sha256";
 import { expect, test, vi } from "vitest";
 import { keyOf, request } from "../time/stage.ts";
@@ -283,7 +285,8 @@ test("an organisation's reassignments leave room for others in the protocols wit
 
 test("a replica counts requests, turns, reads and live queries for the users in its table", () => {
   const routing = { coordinatorOf: () => 0, away: [] };
-  const create = vi.fn((_: OrdererContext) => ({ routing, executed: 0, propose() {}, status: () => [] }));
+  const orderer = { routing, executed: 0, propose() {}, pursue() {}, status: () => [] };
+  const create = vi.fn((_: OrdererContext) => orderer);
   const replica = new Replica({
     self: 0,
     faults,
@@ -317,6 +320,9 @@ test("a replica counts requests, turns, reads and live queries for the users in 
   expect(((placed + waiting) * 2_000) / 2 ** 22).toBeCloseTo(1 / 4, 1);
   for (const key of keys) replica.gate.ask(key, 1);
   expect([[...replica.gate.asks()].length, taken(ReadTopic.Description, NO_BYTES)]).toEqual([1_024, 1_024]);
+  // A replica opens feeds only while a quorum confirms it.
+  for (const peer of [1, 2])
+    replica.receive(peer, ROOT, new Status({ executed: 0, stable: 0, decided: [], views: [] }));
   const queries = [0, 1, 2, 3].map((id) => ({ id, operation: new Uint8Array(4_096 - 512) }));
   const feeds = [[], queries].map((changes) => encodeFeedRequest({ feed: keyOf(""), answered: 0, changes }));
   expect(feeds.map((each) => taken(ReadTopic.Live, each))).toEqual([1_030, 991]);

@@ -39,6 +39,7 @@ function status(executed: number): NodeStatus & { ready: boolean } {
       queuedBytes: 0,
       time: { agreed: 0, deferred: 2, scheduled: 0, clocksDisagree: true },
       lag: 2,
+      isCurrent: true,
       peers: [{ peer: 2, executed: 69, stable: 64 }],
       transfer: { seq: 128, pagesDone: 3, pages: 10 },
       configuration: 0,

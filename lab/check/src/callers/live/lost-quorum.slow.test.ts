@@ -120,7 +120,8 @@ test.each(
 test.each(["dqpbft", "destiny"])("%s: a liar does not keep a cut-off replica current", async (protocol) => {
   const scene = await market(protocol, 4);
   const { cluster } = scene;
-  const [cut, liar] = [1, 2];
+  const cut = 1;
+  const liar = 2;
   const shown = scene.watch(cut);
   await scene.run(3);
   expect(scene.watched()).toEqual([cut, liar]);

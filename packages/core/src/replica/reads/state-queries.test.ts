@@ -58,6 +58,7 @@ function stageOf(service: Service = probe.create(), featureLevel = 4) {
     ...options,
     state,
     orderer,
+    status: { isConfirmed: true },
     checkpointer,
     outbox,
     port,

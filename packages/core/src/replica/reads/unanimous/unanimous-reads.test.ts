@@ -83,6 +83,7 @@ function start(named = RUN, featureLevel = 6) {
     readCounts: new ReadCounts(),
     jobs: new Jobs(port),
     checkpointer: { transfer: null },
+    status: { isConfirmed: true },
   };
   const reads = present(
     new StateQueries({ ...options, ...parts, orderer: { executed: 0 } }).unanimous,
