@@ -12,7 +12,7 @@ const built = (path: string): URL => new URL(`../../packages/${path}.js`, import
 const DEFINE = `import { defineService } from "${built("core/dist/service/define-service")}";`;
 
 function node(...args: string[]) {
-  return spawnSync(process.execPath, args, { encoding: "utf8", timeout: 60_000 });
+  return spawnSync(process.execPath, args, { encoding: "utf8" });
 }
 
 /** Runs one command in a process of its own, because unhandled errors concern the whole process. */

@@ -32,7 +32,7 @@ const NESTED = [
 ];
 
 /** The source of a service whose generated commands take a size. Each command first counts its call. */
-export function costlyService(random: Random, rules: string): string {
+export function costlyService(random: Random): string {
   const pick = (choices: readonly string[]) => choices[random.below(choices.length)];
   const bodies = {
     recurse: `const f = (n) => n && 1 + (n % 2 ? ${pick(RECURSIONS)} : ${pick(RECURSIONS)}); return f(n)`,
@@ -53,7 +53,7 @@ export function costlyService(random: Random, rules: string): string {
     const generated = new Function("f", "n", "return f(n)");
     const nest = (n) => JSON.parse("[".repeat(n + 1) + "]".repeat(n + 1));
     export default defineService({
-      name: "costly", rules: "${rules}", collections: { rows: collection() },
+      name: "costly", rules: "0.7", collections: { rows: collection() },
       commands: { ${commands.join("\n")} order: command(z.array(line), () => null) },
     });`;
 }

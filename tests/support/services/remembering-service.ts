@@ -76,12 +76,12 @@ const EFFECTS: readonly { top?: string; members?: string; end?: string }[] = [
 ];
 
 /** A service outside the realm whose cache saves more work than an identity has in one round. No result depends on the cache. */
-export function cachingService(seed: number): Record<string, string> {
+export function cachingService(variant: number): Record<string, string> {
   const {
     top = "",
     members = "",
     end = "export default service;",
-  } = EFFECTS[(seed - 1) % EFFECTS.length] ?? {};
+  } = EFFECTS[(variant - 1) % EFFECTS.length] ?? {};
   return {
     "service.mjs": `import { collection, defineService, serve } from "destiny";
       const cache = new Map();

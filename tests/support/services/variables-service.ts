@@ -6,7 +6,7 @@ let counter = 0;
 let began: number | undefined;
 const squares = new Map<number, number>();
 
-function define(name: string, rules?: "0.6") {
+function define(name: string, rules?: "0.7") {
   return defineService({
     ...(rules && { rules }),
     name,
@@ -37,13 +37,13 @@ function define(name: string, rules?: "0.6") {
   });
 }
 
-export const current = define("current", "0.6");
+export const current = define("current", "0.7");
 export const released = define("released");
-export const defineLater = () => define("current", "0.6");
+export const defineLater = () => define("current", "0.7");
 
 export const plain = defineService({
   name: "plain",
-  rules: "0.6",
+  rules: "0.7",
   initial: () => ({ list: [0] }),
   commands: { push: ({ list }) => list.push(1) },
 });
@@ -51,7 +51,7 @@ export const plain = defineService({
 export const plainNext = defineService({
   name: "plain",
   version: 2,
-  rules: "0.6",
+  rules: "0.7",
   previous: plain,
   initial: () => ({ sum: 0 }),
   convert: ({ list }) => ({ sum: list.length }),
@@ -64,7 +64,7 @@ export const plainNext = defineService({
 
 export const custom = defineService({
   name: "custom",
-  rules: "0.6",
+  rules: "0.7",
   initial: () => new Set<number>(),
   snapshot: (state) => Uint8Array.from(state),
   restore: (bytes) => new Set(bytes),

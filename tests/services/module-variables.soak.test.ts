@@ -6,7 +6,6 @@ import { Random } from "@destiny/core/kernel/random";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { describeFirstProgram } from "@destiny/operator/local/describe-program";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
@@ -17,6 +16,8 @@ import {
 } from "../support/services/remembering-service.ts";
 
 const PERIOD = 8;
+const FIRST_SEED = Number(process.env["DESTINY_TEST_SEED"] ?? 1);
+const VARIANTS = [1, 2, 3, 4, 5, 6];
 
 function writeProgram(files: Record<string, string>): string {
   const folder = mkdtempSync(join(tmpdir(), "destiny-variables-"));
@@ -30,11 +31,13 @@ function writeProgram(files: Record<string, string>): string {
   return join(folder, "service.mjs");
 }
 
-test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
-  "replicas agree whatever modules keep, with unordered reads, a restart and a state transfer: seed %i",
-  async (seed) => {
-    const random = new Random(seed);
-    const module = writeProgram(rememberingService(random, seed % 2 === 1, seed <= 2 ? "0.7" : undefined));
+test.each(VARIANTS)(
+  "replicas agree whatever modules keep, with unordered reads, a restart and a state transfer: variant %i",
+  async (variant) => {
+    const random = new Random(FIRST_SEED + variant - 1);
+    const module = writeProgram(
+      rememberingService(random, variant % 2 === 1, variant <= 2 ? "0.7" : undefined),
+    );
     const service = { name: "remembering", version: "1" };
     // A replica that has missed more than the window fetches the state.
     const parameters = { checkpointPeriod: PERIOD, orderWindow: 2 * PERIOD };
@@ -73,16 +76,16 @@ test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
   },
 );
 
-test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6] : [1])(
-  "replicas agree on a program outside the realm that caches reads, in a raised or a new cluster: seed %i",
-  async (seed) => {
-    const random = new Random(seed);
-    const module = writeProgram(cachingService(seed));
+test.each(VARIANTS)(
+  "replicas agree on a program outside the realm that caches reads, in a raised or a new cluster: variant %i",
+  async (variant) => {
+    const random = new Random(FIRST_SEED + variant - 1);
+    const module = writeProgram(cachingService(variant));
     const described = await describeFirstProgram(module, undefined, []);
     expect(described.isOutsideRealm).toBe(true);
-    const isRaised = seed % 2 === 1;
+    const isRaised = variant % 2 === 1;
     // As if the program had got its port after the founding.
-    const isEdited = seed === 6;
+    const isEdited = variant === 6;
     const parameters = { checkpointPeriod: PERIOD, ...(isRaised && { featureLevel: 5 }) };
     const cluster = await TestCluster.start({
       replicas: 3,

@@ -9,11 +9,9 @@ import { reportDependences } from "@destiny/runtime/execution/dependence/report-
 import { traceProgram } from "@destiny/runtime/loading/program-trace";
 import { RealmProgram } from "@destiny/runtime/realm/realm-program";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
-import { LENIENT, UnlistedProgram } from "@destiny/runtime/rule-sets/released/realm/earlier-places";
-import { EarlierService } from "@destiny/runtime/rule-sets/released/realm/earlier-service";
-import { testService } from "destiny/testing";
+import { LENIENT } from "@destiny/runtime/rule-sets/released/realm/earlier-places";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { keeping, keepingPlain } from "../support/services/keeping-service.ts";
+import { keeping, keepingPlain } from "../../../../tests/support/services/keeping-service.ts";
 import {
   current,
   custom,
@@ -23,7 +21,8 @@ import {
   rates,
   released,
   seen,
-} from "../support/services/variables-service.ts";
+} from "../../../../tests/support/services/variables-service.ts";
+import { testService } from "../testing.ts";
 
 test.each([
   ["returns", "has another result: 1 instead of 2"],
@@ -66,7 +65,9 @@ test("testService names a query that keeps data of the state, although commands 
 });
 
 test("destiny up names a query that keeps data at its first read, also beyond the time for checks", () => {
-  const file = fileURLToPath(new URL("../support/services/keeping-service.ts", import.meta.url));
+  const file = fileURLToPath(
+    new URL("../../../../tests/support/services/keeping-service.ts", import.meta.url),
+  );
   const program = new RealmProgram(traceProgram(file, { mode: "read" }), keeping);
   const inner = new RealmService({ program, place: 0, rules: LENIENT });
   inner.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
@@ -152,12 +153,14 @@ test("a plain state is checked after an upgrade, and a custom state has the test
 });
 
 test("the check of destiny up changes no outcome, work or data, reports once, and keeps to its time", () => {
-  const file = fileURLToPath(new URL("../support/services/variables-service.ts", import.meta.url));
-  const program = new UnlistedProgram(traceProgram(file, { mode: "read" }), current);
+  const file = fileURLToPath(
+    new URL("../../../../tests/support/services/variables-service.ts", import.meta.url),
+  );
+  const program = new RealmProgram(traceProgram(file, { mode: "read" }), current);
   const reported: unknown[] = [];
   let now = 0;
   const runAll = (isChecked: boolean): unknown => {
-    const inner = new EarlierService({ program, place: 0, rules: LENIENT });
+    const inner = new RealmService({ program, place: 0, rules: LENIENT });
     inner.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     const service = isChecked
       ? reportDependences(

@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
@@ -76,29 +75,26 @@ test.each(["0.7", "0.6"])(
   },
 );
 
-test.runIf(IS_FULL_RUN)(
-  "a version keeps its rules in a restart, a join, an audit and a restore",
-  async () => {
-    const { folder, program, local, db, v1 } = await raised();
-    await local.kill(0);
-    await local.startReplica(0);
-    await local.kill(2);
-    await local.replace(2);
-    await local.kill(1);
-    expect(await v1(db).bill()).toEqual(BILL);
-    await local.startReplica(1);
-    expect((await followAndAudit(local.directory, "--program", program)).commands).toBeGreaterThanOrEqual(3);
+test("a version keeps its rules in a restart, a join, an audit and a restore", async () => {
+  const { folder, program, local, db, v1 } = await raised();
+  await local.kill(0);
+  await local.startReplica(0);
+  await local.kill(2);
+  await local.replace(2);
+  await local.kill(1);
+  expect(await v1(db).bill()).toEqual(BILL);
+  await local.startReplica(1);
+  expect((await followAndAudit(local.directory, "--program", program)).commands).toBeGreaterThanOrEqual(3);
 
-    const backup = join(folder, "billing.export");
-    const restored = join(folder, "restored");
-    await succeeds("export", "--dir", local.directory, "--out", backup);
-    const origin = ["--from", backup, "--cluster", join(local.directory, "client.json")];
-    await succeeds("init", ...origin, "-n", "3", "--program", program, "--dir", restored);
-    const successor = new LocalCluster(restored);
-    onTestFinished(() => successor.stop());
-    await successor.start();
-    const again = await connect(restored);
-    onTestFinished(() => again.close());
-    expect(await v1(again).bill()).toEqual(BILL);
-  },
-);
+  const backup = join(folder, "billing.export");
+  const restored = join(folder, "restored");
+  await succeeds("export", "--dir", local.directory, "--out", backup);
+  const origin = ["--from", backup, "--cluster", join(local.directory, "client.json")];
+  await succeeds("init", ...origin, "-n", "3", "--program", program, "--dir", restored);
+  const successor = new LocalCluster(restored);
+  onTestFinished(() => successor.stop());
+  await successor.start();
+  const again = await connect(restored);
+  onTestFinished(() => again.close());
+  expect(await v1(again).bill()).toEqual(BILL);
+});

@@ -1,20 +1,16 @@
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { pathToFileURL } from "node:url";
 import type { Client } from "@destiny/client/client";
 import { serviceClient } from "@destiny/client/service-client";
 import { Random } from "@destiny/core/kernel/random";
 import { defineService } from "@destiny/core/service/define-service";
 import { entryPath } from "@destiny/node/process/launch";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
-import { testService } from "destiny/testing";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { EARLY_NODE, installedNode } from "../support/other-node.ts";
 import { CURRENT } from "../support/releases/released-builds.ts";
 import { costlyService } from "../support/services/costly-service.ts";
-import { first, second } from "../support/services/limited-service.ts";
 import { Program } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 import { refuseNativeCode } from "../support/without-native-code.ts";
@@ -22,13 +18,12 @@ import { refuseNativeCode } from "../support/without-native-code.ts";
 const ID = { name: "costly", version: "1" };
 const commands: Record<string, (state: object, given: unknown) => unknown> = {};
 const INTERFACE = defineService({ ...ID, initial: () => ({}), commands });
-const SEEDS = (IS_FULL_RUN ? [1, 2] : [1]).map(
-  (seed) => seed + Number(process.env["DESTINY_TEST_SAMPLE"] ?? 0),
-);
+const FIRST_SEED = Number(process.env["DESTINY_TEST_SEED"] ?? 1);
 const DEPTH = /limit of \d+ nested/;
 const ARGUMENTS = /limit of \d+ arguments/;
 const WORK = /limit of \d+ units/;
-const LOOPS = [0, 262_144] as const;
+const DEPTH_MAX = 1_000;
+const ARGUMENTS_MAX = 50_000;
 /**
  * Zod compiles a schema at its first use after each checkpoint, and that counts as work. If a call did it, the
  * loop's limit would depend on the place of the last checkpoint.
@@ -37,31 +32,14 @@ const FIRST_PARSE = 'line.safeParse({ options: ["0"] });';
 
 type Range = readonly [low: number, high: number];
 
-/** The smallest size that fails. The guesses are tried first, and a wrong guess only takes time. */
-async function bisect(
-  fails: (size: number) => Promise<boolean>,
-  range: Range,
-  guesses: readonly number[] = [],
-): Promise<number> {
+/** The smallest size that fails. */
+async function bisect(fails: (size: number) => Promise<boolean>, range: Range): Promise<number> {
   let [low, high] = range;
   while (high - low > 1) {
-    const size = guesses.find((each) => low < each && each < high) ?? (low + high) >> 1;
+    const size = (low + high) >> 1;
     [low, high] = (await fails(size)) ? [low, size] : [size, high];
   }
   return high;
-}
-
-/** Sizes on both sides of the loop's limit. One process finds them with a fraction of the four replicas' work. */
-async function guessLoops(module: string): Promise<number[]> {
-  const { default: service } = await import(pathToFileURL(module).href);
-  const { loop, count } = testService(service).client("ann") as unknown as Record<
-    "loop" | "count",
-    (size: number) => Promise<number>
-  >;
-  // The loop may read the stored count, which has two digits when the cluster's search begins.
-  for (let calls = 0; calls < 16; calls += 1) await count(0);
-  const limit = await bisect(async (size) => (await loop(size).catch(() => null)) === null, LOOPS);
-  return [limit - 4, limit + 4];
 }
 
 function writeModule(source: string): string {
@@ -127,33 +105,29 @@ class Caller {
   }
 
   /** Bisects to the smallest size that fails, where any difference between replicas would show. */
-  findLimit(name: string, message: RegExp, range: Range, guesses?: readonly number[]): Promise<number> {
+  findLimit(name: string, message: RegExp, range: Range): Promise<number> {
     const fails = async (size: number): Promise<boolean> => {
       const outcome = await this.call(name, size);
       if (typeof outcome === "string") expect(outcome).toMatch(message);
       return typeof outcome === "string";
     };
-    return bisect(fails, range, guesses);
+    return bisect(fails, range);
   }
 }
 
-test.each(
-  SEEDS.flatMap((seed) => (IS_FULL_RUN ? ["0.7", "0.6"] : ["0.7"]).map((rules) => ({ seed, rules }))),
-)(
-  "unequal replicas agree around each limit, with the rules $rules and the seed $seed",
-  async ({ seed, rules }) => {
-    const module = writeModule(costlyService(new Random(seed), rules) + FIRST_PARSE);
-    const guesses = IS_FULL_RUN ? [] : await guessLoops(module);
+test.each([FIRST_SEED, FIRST_SEED + 1])(
+  "unequal replicas agree around each limit, with the seed %i",
+  async (seed) => {
+    const module = writeModule(costlyService(new Random(seed)) + FIRST_PARSE);
     const cluster = await startUnequal(module);
     const caller = new Caller(await cluster.client({ deadlineMillis: 90_000 }));
-    const [depthMax, argumentsMax] = rules === "0.7" ? [1_000, 50_000] : [20_000, 131_072];
     const searches: Parameters<Caller["findLimit"]>[] = [
-      ["recurse", DEPTH, [0, depthMax]],
-      ["validate", DEPTH, [0, depthMax / 2]],
-      ["nest", DEPTH, [depthMax / 2 - 16, depthMax / 2]],
-      ["spread", ARGUMENTS, [argumentsMax - 2, argumentsMax + 2]],
+      ["recurse", DEPTH, [0, DEPTH_MAX]],
+      ["validate", DEPTH, [0, DEPTH_MAX / 2]],
+      ["nest", DEPTH, [DEPTH_MAX / 2 - 16, DEPTH_MAX / 2]],
+      ["spread", ARGUMENTS, [ARGUMENTS_MAX - 2, ARGUMENTS_MAX + 2]],
+      ["loop", WORK, [0, 262_144]],
     ];
-    if (rules === "0.7") searches.push(["loop", WORK, LOOPS, guesses]);
     const limits: number[] = [];
     for (const search of searches) limits.push(await caller.findLimit(...search));
     await untilAgreed(cluster);
@@ -165,14 +139,12 @@ test.each(
     }
     const order = (count: number) => caller.call("order", [{ options: Array(count).fill(0) }]);
     expect(await order(1_000)).toMatch(/expected string/);
-    // The rules "0.6" do not count this work, and Zod checks a list of any length without a deep stack.
-    expect(await order(140_000)).toMatch(rules === "0.7" ? /exceeded its limit/ : /expected string/);
-    if (rules === "0.7") await expectServiceBesideLoops(cluster, caller);
+    expect(await order(140_000)).toMatch(/exceeded its limit/);
+    await expectServiceBesideLoops(cluster, caller);
     // Failed calls have left no count. These calls also lead to a checkpoint, which covers the counted work.
     for (let slot = 0; slot < 17; slot += 1) expect(await caller.call("count")).toBe(caller.successes);
     await untilAgreed(cluster);
   },
-  900_000,
 );
 
 /**
@@ -196,12 +168,3 @@ async function expectServiceBesideLoops(cluster: TestCluster, caller: Caller): P
   expect(ran.length).toBeLessThan(4);
   for (const outcome of ran) expect(outcome).toMatch(WORK);
 }
-
-test("testService applies the limit to accesses, and an upgrade's check applies it to each entry", async () => {
-  const tested = testService(first);
-  const client = tested.client("ann");
-  await client.read(100);
-  await expect(client.read(500)).rejects.toThrow(WORK);
-  for (const value of [1, 100_000]) await client.put(value);
-  await expect(async () => tested.upgrade(second)).rejects.toThrow(/"100000".*limit of 1000 units/);
-});

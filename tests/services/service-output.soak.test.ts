@@ -2,7 +2,6 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect } from "destiny";
 import { startCluster } from "destiny/testing";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -61,7 +60,7 @@ test("destiny up shows a service's output and errors once, and a restarted repli
   ]);
 });
 
-test.runIf(IS_FULL_RUN)("startCluster shows a command's TypeError once on standard error", async () => {
+test("startCluster shows a command's TypeError once on standard error", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   await using cluster = await startCluster({ program: BUGGY_FILE });
