@@ -16,7 +16,6 @@ import { fetchVersion } from "@destiny/operator/changes/fetch-version";
 import { readExportFile } from "@destiny/operator/export/export-file";
 import { encodeVersions, readExportedVersions } from "@destiny/operator/export/exported-versions";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { connect, defineService } from "destiny";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -130,7 +129,7 @@ beforeAll(async () => {
     await cluster.close();
   }
   rmSync(at("team"), { recursive: true });
-}, 300_000);
+});
 
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -213,7 +212,6 @@ test("a restore names the export's code, and takes it once the operator has unpa
   await succeeds("versions", backup, ...trusted, "--out", at("code"));
   expect(readFileSync(at("code/registry-1/constants.mjs"), "utf8")).toContain("FEE = 35");
   await succeeds(...init, "--program", at("code/registry-3.json"));
-  if (!IS_FULL_RUN) return;
   const restored = new LocalCluster(at("restored"), { service: at("code/registry-3.json") });
   onTestFinished(() => restored.stop());
   await restored.start();

@@ -2,21 +2,20 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
+import { defineService } from "@destiny/core/service/define-service";
 import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
-import { flawOfPlace } from "@destiny/runtime/execution/placed-service";
-import { digestOfProgram } from "@destiny/runtime/loading/program-digest";
-import { compiledUrlOf, traceProgram } from "@destiny/runtime/loading/program-trace";
-import { STORE_PROGRAM } from "@destiny/runtime/program/program";
-import { outlineOf } from "@destiny/runtime/program/version-file/outline";
-import { versionDigestOf } from "@destiny/runtime/program/version-file/version-digest";
-import { decodeVersion, encodeVersion } from "@destiny/runtime/program/version-file/version-file";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
-import { loadCopy, saveCopy } from "@destiny/runtime/upgrades/approval/program-copy";
-import { inspectProgram, modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
-import { defineService } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
+import { flawOfPlace } from "../execution/placed-service.ts";
+import { STORE_PROGRAM } from "../program/program.ts";
+import { outlineOf } from "../program/version-file/outline.ts";
+import { versionDigestOf } from "../program/version-file/version-digest.ts";
+import { decodeVersion, encodeVersion } from "../program/version-file/version-file.ts";
+import { noteModules } from "../rule-sets/placement.ts";
+import { loadCopy, saveCopy } from "../upgrades/approval/program-copy.ts";
+import { inspectProgram, modulesOf } from "../upgrades/approval/program-files.ts";
+import { digestOfProgram } from "./program-digest.ts";
+import { compiledUrlOf, traceProgram } from "./program-trace.ts";
 
-const LIMIT = { timeout: 120_000 };
 const ES = "export default FEE;\n";
 const COMMON = "exports.fee = FEE;\n";
 /** A program that gets a fee through each form of import. */
@@ -64,7 +63,7 @@ function write(
   return folder;
 }
 
-test("a replica reads the same modules by itself as a child process does", LIMIT, () => {
+test("a replica reads the same modules by itself as a child process does", () => {
   const entry = join(write(FILES), "shop.mts");
   const script = `import { readProgram } from "${compiledUrlOf("../upgrades/approval/read-program.js")}";
     console.log(JSON.stringify(readProgram(process.argv[1])));`;
@@ -74,7 +73,7 @@ test("a replica reads the same modules by itself as a child process does", LIMIT
   expect(read).toEqual(traceProgram(entry, { mode: "read" }));
 });
 
-test("the digest covers the modules of all forms of import and of packages, in any folder", LIMIT, () => {
+test("the digest covers the modules of all forms of import and of packages, in any folder", () => {
   const folder = write(FILES);
   const modules = traceProgram(join(folder, "shop.mts"));
   expect(modules.map(({ path }) => relative(folder, path)).sort()).toEqual(Object.keys(MODULES).sort());
@@ -87,7 +86,7 @@ test("the digest covers the modules of all forms of import and of packages, in a
   expect(digestOfProgram(join(write(FILES), "shop.mts"))).toBe(digest);
 });
 
-test("a copy gives the recorded fees beside the edited program at the same paths", LIMIT, () => {
+test("a copy gives the recorded fees beside the edited program at the same paths", () => {
   const folder = write(FILES);
   const entry = join(folder, "shop.mts");
   const script = `import { importCopy } from "${compiledUrlOf("import-copy.js")}";
@@ -101,7 +100,7 @@ test("a copy gives the recorded fees beside the edited program at the same paths
   );
 });
 
-test("all forms of import work from a version file", LIMIT, () => {
+test("all forms of import work from a version file", () => {
   const traced = traceProgram(join(write(FILES), "shop.mts"));
   const { modules } = decodeVersion(encodeVersion({ name: "shop", version: "1" }, traced), "shop.json");
   const script = `import { importCopy } from "${compiledUrlOf("import-copy.js")}";
@@ -111,7 +110,7 @@ test("all forms of import work from a version file", LIMIT, () => {
   );
 });
 
-test("the imports that a version file lists are found in another folder without a run", LIMIT, () => {
+test("the imports that a version file lists are found in another folder without a run", () => {
   // An outline does not record the place of a `require` that was made for another folder.
   const files = {
     ...FILES,
@@ -136,7 +135,7 @@ test("beside a version file, a saved copy with other modules than the approved o
   });
 });
 
-test("reading a program with declared imports gives the fixed digest, and runs no code", LIMIT, () => {
+test("reading a program with declared imports gives the fixed digest, and runs no code", () => {
   const folder = write({
     "shop.mjs": 'import "common";',
     "node_modules/common/index.js": 'require("./fee"); require("fs").writeFileSync(__dirname + "/ran", "");',
@@ -148,14 +147,14 @@ test("reading a program with declared imports gives the fixed digest, and runs n
   expect(digest).toMatchInlineSnapshot(`"0aefbfd39ece8128086233bffa94ca71d406f8c139478e4f7d557706b327347c"`);
 });
 
-test("a program whose file has changed since the process started has no digest", LIMIT, async () => {
+test("a program whose file has changed since the process started has no digest", async () => {
   const directory = write({ "shop.mjs": ES });
   const given = { file: join(directory, "shop.mjs"), program: STORE_PROGRAM, directory, mayDiffer: false };
   const code = await inspectProgram({ ...given, served: () => new Promise(() => undefined) });
   expect(String(code.loadedDigest())).toContain("shop.mjs has changed since the process started");
 });
 
-test("the refusal of a changed file advises a new start", LIMIT, async () => {
+test("the refusal of a changed file advises a new start", async () => {
   const shop = defineService({ name: "shop", version: 1, rules: "0.7", initial: () => ({}), commands: {} });
   await noteModules(shop, modulesOf(join(write({ "shop.mjs": ES }), "shop.mjs")));
   expect(flawOfPlace(shop)).toMatch(
@@ -163,7 +162,7 @@ test("the refusal of a changed file advises a new start", LIMIT, async () => {
   );
 });
 
-test("a program that asks for taken ports of TCP and UDP is traced to its last import", LIMIT, () => {
+test("a program that asks for taken ports of TCP and UDP is traced to its last import", () => {
   const folder = write({
     "shop.mjs": `import { createSocket } from "node:dgram";
       import { createServer } from "node:net";
@@ -180,7 +179,7 @@ test("a program that asks for taken ports of TCP and UDP is traced to its last i
   expect(traceProgram(join(folder, "shop.mjs"))).toHaveLength(2);
 });
 
-test("a program that holds a lock has the digest of its first run", LIMIT, () => {
+test("a program that holds a lock has the digest of its first run", () => {
   const folder = write({
     "shop.mjs":
       'import { mkdirSync } from "node:fs"; import "./fee.mjs"; mkdirSync(new URL("lock", import.meta.url));',

@@ -5,7 +5,6 @@ import { connect } from "@destiny/client/client";
 import { serviceClient } from "@destiny/client/service-client";
 import { defineService } from "@destiny/core/service/define-service";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { until } from "../support/until.ts";
@@ -60,7 +59,7 @@ async function add(amount: number): Promise<number> {
   }
 }
 
-test.runIf(IS_FULL_RUN)("under destiny up, stop, edit and start keep the data as it was", async () => {
+test("under destiny up, stop, edit and start keep the data as it was", async () => {
   writeService("");
   const first = await up();
   expect(await add(50)).toBe(50);

@@ -13,7 +13,6 @@ import { fileURLToPath } from "node:url";
 import { divergences } from "@destiny/node/live/divergences";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { editsFileOf, readEdits } from "@destiny/runtime/upgrades/edits/edits-file";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { startGateway, untilReady } from "../support/clusters/gateway-process.ts";
 import { Command, destiny } from "../support/command.ts";
@@ -117,7 +116,7 @@ beforeAll(async () => {
     serviceWith({ setting: 'settings.mode = globalThis.mode = process.env.EDITED_MODE = "old";' }),
   );
   await start("--watch");
-}, 160_000);
+});
 
 afterAll(async () => {
   await up.interrupt();
@@ -191,50 +190,41 @@ test("a replica that is killed during an edit runs the new code after its start"
   await expectAllToRun("b");
 });
 
-test.runIf(IS_FULL_RUN)(
-  "a raised version is refused while convert throws, and then converts the data",
-  async () => {
-    const converting = (convert: string): string =>
-      serviceWith({
-        ...SECOND,
-        exported: `defineService({ ...rules, version: 2, previous: v1, convert: ${convert} })`,
-      });
-    await edit("service.ts", converting("(state) => state.missing.member"), "the old code goes on");
-    await edit("service.ts", converting("(state) => ({ ...state, limit: state.limit * 2 })"));
-    expect(await call("state")).toMatchObject({ limit: 14 });
-  },
-);
-
-test.runIf(IS_FULL_RUN)(
-  "after kill -9 and an edit, a restart replays with the saved code and applies the edit",
-  async () => {
-    await onPage("kill");
-    await edit("label.mjs", labelled("c"));
-    const [count] = (await call("add")) as [number];
-    for (const { pid } of JSON.parse(up.stdout).replicas.slice(0, 2)) process.kill(pid, "SIGKILL");
-    await up.end();
-    save("label.mjs", labelled("d"));
-    await start("--watch");
-    await until(IN_FORCE, () => up.stderr.includes(IN_FORCE));
-    expect(await call("add")).toEqual([count + 1, "d"]);
-    await expectAllToRun("d");
-  },
-);
-
-test.runIf(IS_FULL_RUN)(
-  "an edit after an upgrade is refused by destiny start, and run by destiny up",
-  async () => {
-    await up.interrupt();
-    save("label.mjs", labelled("e"));
-    const refused = await destiny("start", "--config", join(directory, "replica-0"));
-    expect(refused).toMatchObject({
-      code: 2,
-      stderr: expect.stringContaining("the administrators approved"),
+test("a raised version is refused while convert throws, and then converts the data", async () => {
+  const converting = (convert: string): string =>
+    serviceWith({
+      ...SECOND,
+      exported: `defineService({ ...rules, version: 2, previous: v1, convert: ${convert} })`,
     });
-    await start();
-    await expectAllToRun("e");
-  },
-);
+  await edit("service.ts", converting("(state) => state.missing.member"), "the old code goes on");
+  await edit("service.ts", converting("(state) => ({ ...state, limit: state.limit * 2 })"));
+  expect(await call("state")).toMatchObject({ limit: 14 });
+});
+
+test("after kill -9 and an edit, a restart replays with the saved code and applies the edit", async () => {
+  await onPage("kill");
+  await edit("label.mjs", labelled("c"));
+  const [count] = (await call("add")) as [number];
+  for (const { pid } of JSON.parse(up.stdout).replicas.slice(0, 2)) process.kill(pid, "SIGKILL");
+  await up.end();
+  save("label.mjs", labelled("d"));
+  await start("--watch");
+  await until(IN_FORCE, () => up.stderr.includes(IN_FORCE));
+  expect(await call("add")).toEqual([count + 1, "d"]);
+  await expectAllToRun("d");
+});
+
+test("an edit after an upgrade is refused by destiny start, and run by destiny up", async () => {
+  await up.interrupt();
+  save("label.mjs", labelled("e"));
+  const refused = await destiny("start", "--config", join(directory, "replica-0"));
+  expect(refused).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("the administrators approved"),
+  });
+  await start();
+  await expectAllToRun("e");
+});
 
 test("a gateway serves a query that a restart with edited code has added", async () => {
   const gateway = await startGateway("--dir", directory, "--key", join(directory, "client.key"));
@@ -249,7 +239,7 @@ test("a gateway serves a query that a restart with edited code has added", async
   await until("the gateway has the query", async () => (await call("two", null, gateway.url)) === 2);
 });
 
-test.runIf(IS_FULL_RUN)("an edit of a constant that a key function reads rebuilds the index", async () => {
+test("an edit of a constant that a key function reads rebuilds the index", async () => {
   await up.interrupt();
   rmSync(directory, { recursive: true });
   save("label.mjs", labelled("host"));
@@ -282,72 +272,61 @@ function running(body: string, field = ""): string {
     });`;
 }
 
-test.runIf(IS_FULL_RUN)(
-  "after kill -9 during an edit, only a start with the saved code is allowed",
-  async () => {
-    await up.interrupt();
-    rmSync(directory, { recursive: true });
-    save("service.ts", running(""));
-    await start("--watch");
-    // The last replica never says that it is ready, so the edit stays pending.
-    const pause = join(folder, "pause");
-    save("pause", "");
-    save(
-      "service.ts",
-      `${running("for (;;);", 'label: "new"')}
+test("after kill -9 during an edit, only a start with the saved code is allowed", async () => {
+  await up.interrupt();
+  rmSync(directory, { recursive: true });
+  save("service.ts", running(""));
+  await start("--watch");
+  // The last replica never says that it is ready, so the edit stays pending.
+  const pause = join(folder, "pause");
+  save("pause", "");
+  save(
+    "service.ts",
+    `${running("for (;;);", 'label: "new"')}
     import { existsSync } from "node:fs";
     if (process.argv.some((each) => each.endsWith("replica-2")) && existsSync(${JSON.stringify(pause)})) {
       const send = process.send.bind(process);
       process.send = (message) => send(message, () => process.kill(process.pid, "SIGSTOP"));
     }`,
-    );
-    await until("the edit is proposed", () => readEdits(editsFileOf(directory)).editEpoch === 1);
-    up.child.kill("SIGSTOP");
-    for (const { pid } of JSON.parse(up.stdout).replicas) process.kill(pid, "SIGKILL");
-    up.child.kill("SIGKILL");
-    await up.end();
-    rmSync(pause);
+  );
+  await until("the edit is proposed", () => readEdits(editsFileOf(directory)).editEpoch === 1);
+  up.child.kill("SIGSTOP");
+  for (const { pid } of JSON.parse(up.stdout).replicas) process.kill(pid, "SIGKILL");
+  up.child.kill("SIGKILL");
+  await up.end();
+  rmSync(pause);
 
-    for (const command of [
-      ["up", "--dir", directory],
-      ["up", "--dir", directory, "--watch", "--accept-changed-results"],
-      ["start", "--config", join(directory, "replica-0")],
-    ])
-      expect(await destiny(...command)).toMatchObject({
-        code: 2,
-        stderr: expect.stringContaining("was interrupted"),
-      });
-    await start("--watch");
-    await until("the state has the field", async () => ((await call("add")) as unknown[])[1] === "new");
-    await expectAllToRun("new");
-  },
-);
+  for (const command of [
+    ["up", "--dir", directory],
+    ["up", "--dir", directory, "--watch", "--accept-changed-results"],
+    ["start", "--config", join(directory, "replica-0")],
+  ])
+    expect(await destiny(...command)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining("was interrupted"),
+    });
+  await start("--watch");
+  await until("the state has the field", async () => ((await call("add")) as unknown[])[1] === "new");
+  await expectAllToRun("new");
+});
 
-test.runIf(IS_FULL_RUN)(
-  "a command that never returns is named, and the advised restart keeps the data",
-  async () => {
-    const [count] = (await call("add")) as [number];
-    call("run").catch(() => undefined);
-    await until("the advice", () =>
-      up.stderr.includes(`--dir ${directory} --watch --accept-changed-results`),
-    );
-    expect(up.stderr).toContain("the function run has not returned");
-    save("service.ts", running("", 'label: "new"'));
-    await up.interrupt();
-    await start("--watch", "--accept-changed-results");
-    expect(await call("add")).toEqual([count + 1, "new"]);
-  },
-);
+test("a command that never returns is named, and the advised restart keeps the data", async () => {
+  const [count] = (await call("add")) as [number];
+  call("run").catch(() => undefined);
+  await until("the advice", () => up.stderr.includes(`--dir ${directory} --watch --accept-changed-results`));
+  expect(up.stderr).toContain("the function run has not returned");
+  save("service.ts", running("", 'label: "new"'));
+  await up.interrupt();
+  await start("--watch", "--accept-changed-results");
+  expect(await call("add")).toEqual([count + 1, "new"]);
+});
 
-test.runIf(IS_FULL_RUN)(
-  "outside the realm, an edit gets new packages, and the terminal says what stays",
-  async () => {
-    const withTimer = (setting: string): string =>
-      `import settings from "settings"; ${setting}; setInterval(() => {}, 1e6).unref();
+test("outside the realm, an edit gets new packages, and the terminal says what stays", async () => {
+  const withTimer = (setting: string): string =>
+    `import settings from "settings"; ${setting}; setInterval(() => {}, 1e6).unref();
     ${running("return settings.mode", 'label: "new"')}`;
-    await edit("service.ts", withTimer("settings.mode = 1"));
-    expect(await call("run")).toBe(1);
-    await edit("service.ts", withTimer(""), "globals and timers stay until a restart");
-    expect(await call("run")).toBeNull();
-  },
-);
+  await edit("service.ts", withTimer("settings.mode = 1"));
+  expect(await call("run")).toBe(1);
+  await edit("service.ts", withTimer(""), "globals and timers stay until a restart");
+  expect(await call("run")).toBeNull();
+});

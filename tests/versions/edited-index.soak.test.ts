@@ -45,8 +45,6 @@ test("after an edit of an index's constant, a replica refuses to start, and dest
   await expect(production.startReplica(0)).rejects.toThrow("index by of all gives stored entries other keys");
   await underUp(async (gateways) => {
     for (const gateway of gateways)
-      await expect
-        .poll(() => post(`${gateway}/call/first?consistency=local`), { timeout: 60_000 })
-        .toEqual(["2000"]);
+      await expect.poll(() => post(`${gateway}/call/first?consistency=local`)).toEqual(["2000"]);
   });
 });
