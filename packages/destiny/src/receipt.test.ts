@@ -1,7 +1,7 @@
 import { replyFromJson } from "@destiny/client/proofs/reply-json";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { KeyValue } from "@destiny/core/key-value/key-value";
-import type { TimeAnswer } from "@destiny/core/replica/execution/invocation/running-invocation";
+import type { TimeAnswer } from "@destiny/core/replica/execution/invocation/occasion";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import type { Service } from "@destiny/core/service/interface/service";
 import { refusal } from "@destiny/core/service/values/refusal";

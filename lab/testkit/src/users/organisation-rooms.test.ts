@@ -151,7 +151,7 @@ function liveQueries(count: number, bytes: number) {
     return null;
   };
   const readerOf = (key: string) => ({ caller: callerOf(key), name: undefined, user: undefined });
-  const runner = { work, runBorrowed, callerOf: readerOf, callerReads: CallerPart.Id };
+  const runner = { work, runBorrowed, callerOf: readerOf, callerReads: CallerPart.Id, hasReadReplica: false };
   const results = new SharedResults({ service: { state: {} as never }, runner, hash });
   const state = {
     isServing: () => true,

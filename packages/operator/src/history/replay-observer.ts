@@ -71,6 +71,7 @@ export class CallEffects {
     const ignore = (): undefined => undefined;
     state.service.observe?.({
       read: ignore,
+      readAll: ignore,
       wrote: ignore,
       readRange: ignore,
       wroteKey: ignore,

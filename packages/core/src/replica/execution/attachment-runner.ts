@@ -15,7 +15,7 @@ import { encodeUtf8 } from "../../wire/utf8.ts";
 import { type AttachmentRecord, isGone } from "../state/attachments/attachment-records.ts";
 import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
-import type { Occasion } from "./invocation/running-invocation.ts";
+import type { Occasion } from "./invocation/occasion.ts";
 
 /** Why a replica does not give out an attachment. "erased" includes an expired upload. */
 export type DownloadRefusal = "unknown" | "erased" | "forbidden";

@@ -16,7 +16,7 @@ import {
 } from "../state/idempotency/keyed-command.ts";
 import { decodeNote, isNote, type NoteOperation } from "../state/idempotency/note.ts";
 import { KEY_LIMITS } from "../state/retention/key-limits.ts";
-import type { InvocationOptions, Occasion } from "./invocation/running-invocation.ts";
+import type { InvocationOptions, Occasion } from "./invocation/occasion.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
 
 /**

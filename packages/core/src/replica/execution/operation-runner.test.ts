@@ -4,7 +4,7 @@ import type { Invocation } from "../../service/interface/invocation.ts";
 import { OperationKind } from "../../service/interface/operation.ts";
 import type { Outcome } from "../../wire/clients/reply.ts";
 import { INVOCATION_LIMITS } from "./invocation/limits.ts";
-import type { Occasion } from "./invocation/running-invocation.ts";
+import type { Occasion } from "./invocation/occasion.ts";
 import { OperationRunner } from "./operation-runner.ts";
 
 const EMPTY = new Uint8Array(0);

@@ -22,12 +22,8 @@ import type { UserRunner } from "../state/users/user-runner.ts";
 import type { UserTable } from "../state/users/user-table.ts";
 import { AttachmentRunner } from "./attachment-runner.ts";
 import type { Caller } from "./invocation/caller-reads.ts";
-import {
-  type InvocationOptions,
-  nameOfCaller,
-  type Occasion,
-  RunningInvocation,
-} from "./invocation/running-invocation.ts";
+import { type InvocationOptions, nameOfCaller, type Occasion } from "./invocation/occasion.ts";
+import { RunningInvocation } from "./invocation/running-invocation.ts";
 import { isKeyed, type KeyedRunner } from "./keyed-runner.ts";
 import { bytesOf } from "./time/deferred-requests.ts";
 import type { TimeReaders } from "./time/time-readers.ts";
@@ -86,6 +82,8 @@ export class OperationRunner {
   readonly work: WorkMeter;
   /** The `CallerPart`s that the last query outside the order has read. */
   callerReads = 0;
+  /** Whether that query has read replicated data outside the service's state. */
+  hasReadReplica = false;
   readonly traits: ServiceTraits;
   /** Undefined below feature level 8. */
   readonly attachments: AttachmentRunner | undefined;
@@ -219,6 +217,7 @@ export class OperationRunner {
   runBorrowed(operation: Uint8Array, key: Digest, isLocal = false): Outcome | null {
     this.work.units = 0;
     this.callerReads = 0;
+    this.hasReadReplica = false;
     if (operation[0] !== OperationKind.Query) return MALFORMED;
     if (!isLocal && readsWithSlotOf(this.#options.service)?.includes?.(operation.subarray(1))) return null;
     const reader = this.callerOf(key);
@@ -227,7 +226,8 @@ export class OperationRunner {
     const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
     this.#invocation?.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);
-    this.callerReads = this.#invocation?.callerReads ?? 0;
+    this.callerReads = this.#invocation?.reads.callerReads ?? 0;
+    this.hasReadReplica = this.#invocation?.reads.hasReadReplica === true;
     return this.#invocation?.needsTime === true ? null : outcome;
   }
 

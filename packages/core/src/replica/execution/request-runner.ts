@@ -11,7 +11,7 @@ import { readingOf } from "../../wire/peers/clock-reading.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
-import { NO_TIME, type Occasion, type TimeAnswer } from "./invocation/running-invocation.ts";
+import { NO_TIME, type Occasion, type TimeAnswer } from "./invocation/occasion.ts";
 import { type Awaited, OperationRunner, type OperationRunnerOptions } from "./operation-runner.ts";
 import { roundTasks, type TaskParts } from "./round-tasks.ts";
 import type { ScheduledParts } from "./run-scheduled.ts";

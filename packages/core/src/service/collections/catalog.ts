@@ -97,7 +97,17 @@ export class Catalog {
     return this.#renewed.has(layout);
   }
 
+  /** A query that gets a layout here depends on the whole catalog. */
   layoutOf(collection: string): Layout | undefined {
+    this.#changes.observer?.read(CATALOG_NAME);
+    return this.#layouts.get(collection);
+  }
+
+  /**
+   * As {@link layoutOf} without a record, only to find and decode entries. A write of the catalog changes no
+   * entry's value, and `KeySet` records the catalog while entries move.
+   */
+  layoutForEntries(collection: string): Layout | undefined {
     return this.#layouts.get(collection);
   }
 

@@ -3,7 +3,7 @@ import type { Total } from "../../state-tree/ordered/totals.ts";
 import { Scratch } from "../../wire/scratch.ts";
 import { pooledUtf8 } from "../../wire/utf8.ts";
 import type { NodeRecords, OpenRecords } from "../choose-behaviour.ts";
-import type { EntryWatcher, StateObserver } from "../interface/state-observer.ts";
+import type { EntryWatcher, KeyRange, StateObserver } from "../interface/state-observer.ts";
 import { BufferedWrites } from "../storage/buffered-writes.ts";
 import { type EntryMap, isOrderedName } from "../storage/entry-map.ts";
 import type { OpenValues } from "../storage/open-values.ts";
@@ -16,7 +16,8 @@ const VALUE = new Scratch(2_048);
 
 /**
  * The entries of all collections of a service, by entry name. A command's writes are buffered until the
- * command succeeds, so a command that throws changes nothing.
+ * command succeeds, so a command that throws changes nothing. A read of a name is reported to the observer. A
+ * read of a range counts as a read of the whole state, unless its caller passes the record that it has made.
  */
 export class CollectionChanges implements NodeRecords {
   /** The decoded nodes of each index, by the prefix of their names. */
@@ -140,7 +141,8 @@ export class CollectionChanges implements NodeRecords {
   }
 
   /** As `EntryMap.names`, with the running command's writes. */
-  names(range: OrderedRange<string>): string[] {
+  names(range: OrderedRange<string>, recorded?: KeyRange): string[] {
+    if (recorded === undefined) this.observer?.readAll();
     const names = (this.#changes ?? this.#saved).names(range);
     this.work.units += WORK.read + WORK.key * (this.#changes?.takeVisited() ?? names.length);
     this.#countKey(range.from);
@@ -155,7 +157,8 @@ export class CollectionChanges implements NodeRecords {
   }
 
   /** As `EntryMap.total`, with the running command's writes. */
-  total(from: string, to: string, withSums = false): Total {
+  total(from: string, to: string, withSums = false, recorded?: KeyRange): Total {
+    if (recorded === undefined) this.observer?.readAll();
     const total = (this.#changes ?? this.#saved).total(from, to, withSums);
     this.work.units += WORK.total + WORK.key * (this.#changes?.takeVisited() ?? 0);
     for (const name of [from, to]) this.#countKey(name);
@@ -163,8 +166,8 @@ export class CollectionChanges implements NodeRecords {
   }
 
   /** The number of all names with a prefix. A command counts them once, and must then call {@link resize}. */
-  size(prefix: string, end: string): number {
-    const size = this.#sizes?.get(prefix) ?? this.total(prefix, end).count;
+  size(prefix: string, end: string, recorded?: KeyRange): number {
+    const size = this.#sizes?.get(prefix) ?? this.total(prefix, end, false, recorded).count;
     if (this.#changes !== null) this.#sizes = (this.#sizes ?? new Map()).set(prefix, size);
     return size;
   }
@@ -182,6 +185,12 @@ export class CollectionChanges implements NodeRecords {
 
   /** As {@link bytes}, for a record of the engine. */
   record(name: string): Uint8Array | undefined {
+    this.observer?.read(name);
+    return this.indexNode(name);
+  }
+
+  /** As {@link record}, for a node of a hashed index, whose reader has recorded the keys that it looks for. */
+  indexNode(name: string): Uint8Array | undefined {
     const bytes = this.#find(name);
     this.countRecord(bytes?.length ?? 0);
     return bytes;

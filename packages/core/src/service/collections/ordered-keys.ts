@@ -26,8 +26,8 @@ export class OrderedKeys {
   }
 
   get size(): number {
-    this.#changes.observer?.readRange(this.prefix, "", undefined);
-    return this.#changes.size(this.prefix, this.#end);
+    const seen = this.#changes.observer?.readRange(this.prefix, "", undefined);
+    return this.#changes.size(this.prefix, this.#end, seen);
   }
 
   /** To be called when a key is added (1) or removed (-1), or gets other amounts (0). */
@@ -40,8 +40,8 @@ export class OrderedKeys {
   total(from: string, to: string | undefined, withSums: boolean): Total {
     if (to !== undefined && to <= from) return { count: 0, sums: NO_SUMS };
     if (from === "" && to === undefined && !withSums) return { count: this.size, sums: NO_SUMS };
-    this.#changes.observer?.readRange(this.prefix, from, to);
-    return this.#changes.total(this.prefix + from, this.#endAt(to), withSums);
+    const seen = this.#changes.observer?.readRange(this.prefix, from, to);
+    return this.#changes.total(this.prefix + from, this.#endAt(to), withSums, seen);
   }
 
   /** Yields the keys in `[from, to)`. Changes are visible for keys that the iteration has not reached yet. */
@@ -50,7 +50,7 @@ export class OrderedKeys {
     const note = reverse ? seenDownTo : seenUpTo;
     const range = { from: this.prefix + from, to: this.#endAt(to), reverse, limit: BATCH.first };
     for (;;) {
-      const names = this.#changes.names(range);
+      const names = this.#changes.names(range, seen);
       onBatch?.(names, this.prefix.length);
       const version = this.#version;
       let count = 0;

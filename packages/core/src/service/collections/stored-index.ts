@@ -10,7 +10,7 @@ import { WORK } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
-import { CATALOG_NAME, type KeySet } from "./key-set.ts";
+import type { KeySet } from "./key-set.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import type { OnBatch } from "./ordered-keys.ts";
 import type { Cursors, ErrorOf } from "./page-cursor.ts";
@@ -99,8 +99,6 @@ export class StoredIndex {
   }
 
   #rangeOfRows(range: IndexRange, errorOf = this.#rangeError): Range {
-    // The catalog says which rows belong to the index, and whether they are complete.
-    this.#values.observer?.read(CATALOG_NAME);
     const rows = rangeOfRows(range, this.#cursors, this.#table.rules.table !== undefined, errorOf);
     if (typeof range.after === "string")
       this.#cursors.checkIndexCursor(this.#identity(), rows, range.after, errorOf);
@@ -141,7 +139,6 @@ export function sumOf(table: Table, values: CollectionChanges, field: string, se
     countValue(field);
     throw new Error(`${table.name} has no summed field ${quoted(String(field))}: declare it with withSums`);
   }
-  values.observer?.read(CATALOG_NAME);
   if (!isComplete) throw incompleteError(table, "the sum", field);
   values.open?.saveForLookup(table.name, null);
   values.work.units += WORK.summedField * fields.length;

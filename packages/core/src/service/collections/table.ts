@@ -67,7 +67,7 @@ export class Table {
     this.#storage = storage;
     this.#changes = storage.changes;
     this.unique = new UniqueIndexes(this, storage.changes);
-    this.keys = keysOf(storage.changes, name, () => this.layout);
+    this.keys = keysOf(storage.changes, name, () => this.#layoutForEntries);
     this.failedKeys = failedKeysOf(storage.changes, name, () => this.layout);
   }
 
@@ -76,9 +76,13 @@ export class Table {
     return this.#storage.catalog.layoutOf(this.name);
   }
 
+  get #layoutForEntries(): Layout | undefined {
+    return this.#storage.catalog.layoutForEntries(this.name);
+  }
+
   /** The beginning of the names of the entries. During a move, an entry may still be stored under another name. */
   get prefix(): string {
-    return this.layout?.isOrdered ? this.keys.ordered.prefix : this.#hashedPrefix;
+    return this.#layoutForEntries?.isOrdered ? this.keys.ordered.prefix : this.#hashedPrefix;
   }
 
   /** The keys, the failed keys, and the rows of each index. */
@@ -103,7 +107,7 @@ export class Table {
   }
 
   rows(id: number): KeySet {
-    const rows = this.#rows.get(id) ?? rowsOf(this.#changes, id, () => this.layout);
+    const rows = this.#rows.get(id) ?? rowsOf(this.#changes, id, () => this.#layoutForEntries);
     this.#rows.set(id, rows);
     return rows;
   }
@@ -114,7 +118,7 @@ export class Table {
    */
   read(key: string, name: string = this.prefix + key): Uint8Array | undefined {
     const bytes = this.#changes.bytes(this.#storedName(key, name));
-    const { layout } = this;
+    const layout = this.#layoutForEntries;
     if (bytes === undefined || layout === undefined) return bytes;
     return jsonOfGeneration(bytes, layout.generation) ?? this.#convert(layout, key, decodeEntry(bytes));
   }
@@ -218,7 +222,8 @@ export class Table {
   }
 
   #storedName(key: string, name: string = this.prefix + key): string {
-    return this.layout?.move !== undefined && this.keys.isHashed(key) ? this.#hashedPrefix + key : name;
+    const isMoving = this.#layoutForEntries?.move !== undefined;
+    return isMoving && this.keys.isHashed(key) ? this.#hashedPrefix + key : name;
   }
 
   /** The entry that a write replaces; undefined if nothing depends on that entry. */

@@ -7,12 +7,17 @@ export interface KeyRange {
 }
 
 /**
- * Is told which parts of a state are read and written, for live queries. A query's result can change only
+ * Is told which parts of a state are read and written, for shared results. A query's result can change only
  * after a write of a name that it has read, or of a key in a range that it has read. A write may be reported
  * although it is undone. Only some replicas have an observer, so it must not affect the service.
+ *
+ * The code that holds data reports its reads: what an accessor reaches counts as read whole, unless that
+ * accessor records less (docs/adr/reads.md).
  */
 export interface StateObserver {
   read(name: string): void;
+  /** The query has read something without a name, so its result can change with any write. */
+  readAll(): void;
   wrote(name: string): void;
   /** The reader adjusts the returned range while it iterates. Undefined if no query is being recorded. */
   readRange(index: string, from: string, to: string | undefined): KeyRange | undefined;

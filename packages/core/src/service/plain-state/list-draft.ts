@@ -1,4 +1,5 @@
 import { countSize } from "../values/function-guard.ts";
+import { takeMark } from "../values/inherited-members.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import { Draft, isIndex } from "./draft.ts";
 
@@ -40,8 +41,9 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     return this.#items.has(child);
   }
 
-  get(target: unknown[], key: string | symbol): unknown {
+  protected readMember(key: string | symbol): unknown {
     this.owner.checkReadable();
+    const target = this.targetForItems();
     if (typeof key === "string" && Object.hasOwn(target, key))
       return this.owner.expose(Reflect.get(target, key), this, key);
     if (key === "shift") return () => this.#splice(0, 1, [])[0];
@@ -50,15 +52,22 @@ export class ListDraft extends Draft<unknown[]> implements ProxyHandler<unknown[
     return key === "__proto__" ? undefined : Reflect.get(target, key);
   }
 
-  ownKeys(target: unknown[]): (string | symbol)[] {
+  protected hasMember(key: string | symbol): boolean {
+    takeMark(this.proxy);
     this.owner.checkReadable();
+    return key in this.targetForItems();
+  }
+
+  protected listKeys(): (string | symbol)[] {
+    this.owner.checkReadable();
+    const target = this.targetForItems();
     countSize(SIZE_STEPS.listedKey * (3 + 2 * target.length));
     return Reflect.ownKeys(target);
   }
 
-  getOwnPropertyDescriptor(target: unknown[], key: string | symbol): PropertyDescriptor | undefined {
-    const value = this.get(target, key);
-    const descriptor = Reflect.getOwnPropertyDescriptor(target, key);
+  protected describeMember(key: string | symbol): PropertyDescriptor | undefined {
+    const value = this.readMember(key);
+    const descriptor = Reflect.getOwnPropertyDescriptor(this.targetForItems(), key);
     return descriptor && { ...descriptor, value };
   }
 

@@ -26,13 +26,24 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     return this.target[key] === child;
   }
 
-  get(target: Members, key: string | symbol): unknown {
+  protected readMember(key: string | symbol): unknown {
     const isMarked = takeMark(this.proxy);
     this.owner.checkReadable();
     if (typeof key !== "string") return key === Symbol.toPrimitive ? toPrimitive : undefined;
-    this.reportRead(key);
+    this.countName(key);
+    const target = this.targetForMember(key);
     if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
     return this.owner.inherited?.has(key, this.get, isMarked) === true ? target[key] : undefined;
+  }
+
+  protected hasMember(key: string | symbol): boolean {
+    const isMarked = takeMark(this.proxy);
+    this.owner.checkReadable();
+    this.countName(key);
+    return (
+      Object.hasOwn(this.targetForMember(key), key) ||
+      (typeof key === "string" && this.owner.inherited?.has(key, this.has, isMarked) === true)
+    );
   }
 
   /**
@@ -40,10 +51,10 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
    * the keys that this command has added. A plain object parsed from the state's canonical JSON would have
    * the same order.
    */
-  ownKeys(target: Members): string[] {
+  protected listKeys(): string[] {
     this.owner.checkReadable();
-    this.reportRead(KEYS);
-    const keys = Object.keys(target);
+    this.countName(KEYS);
+    const keys = Object.keys(this.targetForMember(KEYS));
     countAccess(keys.length * ACCESS_STEPS.key);
     countKeys(keys);
     countSize(keys[0] !== undefined && isIndex(keys[0]) ? SIZE_STEPS.indexRoom : SIZE_STEPS.container);
@@ -55,9 +66,10 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     return keys.concat(names.filter((key) => !isNew(key)).sort(), names.filter(isNew));
   }
 
-  getOwnPropertyDescriptor(target: Members, key: string | symbol): PropertyDescriptor | undefined {
+  protected describeMember(key: string | symbol): PropertyDescriptor | undefined {
     this.owner.checkReadable();
-    this.reportRead(key);
+    this.countName(key);
+    const target = this.targetForMember(key);
     if (!Object.hasOwn(target, key)) return undefined;
     return { value: this.get(target, key), writable: true, enumerable: true, configurable: true };
   }

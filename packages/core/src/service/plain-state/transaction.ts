@@ -8,7 +8,7 @@ import type { InheritedMembers } from "../values/inherited-members.ts";
 import { countJson } from "../values/json-writer.ts";
 import { withPath } from "../values/plain-data.ts";
 import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
-import { type Draft, type DraftOwner, type Location, ROOT_NAME } from "./draft.ts";
+import type { Draft, DraftOwner, Location } from "./draft.ts";
 import { Growth } from "./growth.ts";
 import { ListDraft } from "./list-draft.ts";
 import { ObjectDraft } from "./object-draft.ts";
@@ -24,6 +24,7 @@ export class Transaction implements DraftOwner {
   readonly growth: Growth | undefined;
   readonly inherited: InheritedMembers | undefined;
   readonly observer: StateObserver | undefined;
+  queryObserver: StateObserver | undefined;
   readonly #reserve: ((bytes: number) => void) | undefined;
   /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
@@ -76,7 +77,7 @@ export class Transaction implements DraftOwner {
 
   /** Runs a query. A change throws a {@link PlainDataError}. */
   read<Result>(root: object, run: (state: object) => Result): Result {
-    this.observer?.read(ROOT_NAME);
+    this.queryObserver = this.observer;
     try {
       return run(this.#createDraft(root, null));
     } finally {
@@ -114,8 +115,7 @@ export class Transaction implements DraftOwner {
       if (typeof value === "object" && value !== null) this.#assignedObjects.add(value);
     this.#changed.add(draft);
     this.#undoSteps.push(undo);
-    // Items move, so a change of a list concerns all its readers.
-    if (this.observer !== undefined && Array.isArray(draft.target)) this.observer.wrote(draft.name);
+    if (this.observer !== undefined) draft.reportChange(this.observer);
     for (const value of values)
       if (typeof value === "string") countAccess(value.length * ACCESS_STEPS.character);
   }

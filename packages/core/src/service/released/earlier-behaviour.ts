@@ -7,10 +7,22 @@ import { InvalidArguments } from "../interface/service.ts";
 import { Transaction } from "../plain-state/transaction.ts";
 import type { BeginAccess, StateRules } from "../storage/held-state.ts";
 import { OpenValues } from "../storage/open-values.ts";
+import { functionGuard } from "../values/function-guard.ts";
 import { beginCopying } from "./copying-tree.ts";
 import { EarlierContext } from "./earlier-context.ts";
 import { releasedMembers } from "./spelled-members.ts";
 import { UnfrozenValues } from "./watched-value.ts";
+
+/** A query that can read stored objects without their drafts depends on the whole state. */
+class InspectedTransaction extends Transaction {
+  override read<Result>(root: object, run: (state: object) => Result): Result {
+    try {
+      return super.read(root, run);
+    } finally {
+      if (functionGuard().hasInspect?.() === true) this.observer?.readAll();
+    }
+  }
+}
 
 /** How rules before "0.7" differ. */
 export class EarlierBehaviour extends Behaviour {
@@ -46,8 +58,10 @@ export class EarlierBehaviour extends Behaviour {
 
   override accessOf(call: Uint8Array, reserve?: Invocation["reserve"]): BeginAccess {
     if (!this.rules.plainReferences) return beginCopying;
-    return (observer) =>
-      new Transaction(this.rules.undefinedMembers, reserve, releasedMembers(this.rules, call), observer);
+    return (observer) => {
+      const inherited = releasedMembers(this.rules, call);
+      return new InspectedTransaction(this.rules.undefinedMembers, reserve, inherited, observer);
+    };
   }
 
   override openValues(

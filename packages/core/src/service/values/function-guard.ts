@@ -35,6 +35,8 @@ export interface FunctionGuard {
   readonly isStepFull?: () => boolean;
   /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
   readonly locateCaller?: (callee: Callee) => SourcePlace | undefined;
+  /** Whether a program under earlier rules has got Node's `inspect`, which reads a proxy's target without its traps. */
+  readonly hasInspect?: () => boolean;
 }
 
 /**

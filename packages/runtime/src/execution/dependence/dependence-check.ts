@@ -214,9 +214,14 @@ class Run {
 /** The parts of a state that one run has read. */
 class ReadParts implements StateObserver {
   readonly #parts = new Set<string>();
+  #hasReadAll = false;
 
   read(name: string): void {
     this.#parts.add(name);
+  }
+
+  readAll(): void {
+    this.#hasReadAll = true;
   }
 
   readRange(index: string, from: string, to: string | undefined): KeyRange {
@@ -228,6 +233,7 @@ class ReadParts implements StateObserver {
   readonly wroteKey = (): void => undefined;
 
   includesAllOf(other: ReadParts): boolean {
+    if (this.#hasReadAll || other.#hasReadAll) return this.#hasReadAll;
     return [...other.#parts].every((part) => this.#parts.has(part));
   }
 }

@@ -8,6 +8,6 @@ test("the repetition of a query reads no more of its caller than the query, whos
   const inner = new RunningInvocation({ hash: digestOf });
   inner.begin({ caller: "ann", origin: null, isScheduled: false, seq: 0, entry: 0, time: null }, 0);
   const repeated = new RecordedInvocation(inner, 0).replay(new Requests());
-  expect(inner.callerReads).toBe(0);
-  expect([repeated.caller, inner.callerReads]).toEqual(["ann", CallerPart.Id]);
+  expect(inner.reads.callerReads).toBe(0);
+  expect([repeated.caller, inner.reads.callerReads]).toEqual(["ann", CallerPart.Id]);
 });

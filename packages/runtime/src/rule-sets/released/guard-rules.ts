@@ -5,10 +5,11 @@ import { agreedValues } from "../../determinism/guard/guarded-invocation.ts";
 import { refuseUse } from "../../determinism/guard/resource-guard.ts";
 import { VIOLATION_GUARD } from "../../determinism/guard/violations.ts";
 import { inScope } from "../../program/command-scope.ts";
+import { hasInspect } from "./inspect-use.ts";
 import { locateCaller } from "./locate-caller.ts";
 
 // Now, because the guard is frozen with the built-ins.
-Object.assign(VIOLATION_GUARD, { locateCaller });
+Object.assign(VIOLATION_GUARD, { locateCaller, hasInspect });
 
 /** `onUse` is told of the uses that the rules do not refuse. */
 interface EarlierGuardOptions extends Partial<Pick<GuardPolicy, "allow" | "onUse" | "onCaught" | "runner">> {

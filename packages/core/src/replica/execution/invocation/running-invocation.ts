@@ -1,6 +1,5 @@
-import { COUNTER_MAX, type Digest, type SequenceNumber } from "../../../kernel/ids.ts";
+import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
 import { rulesOf } from "../../../kernel/rules.ts";
-import type { Parameters } from "../../../parameters.ts";
 import { checkReaders, NO_READERS, textsOfReader } from "../../../service/interface/event-readers.ts";
 import { lastingDataOf } from "../../../service/interface/final-event.ts";
 import {
@@ -14,83 +13,15 @@ import type { Attachment } from "../../../wire/attachments.ts";
 import type { Outcome } from "../../../wire/clients/reply.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
 import { encodeUtf8 } from "../../../wire/utf8.ts";
-import type { Hash } from "../../../wire/value.ts";
 import { Writer } from "../../../wire/writer.ts";
-import type { AttachmentTable } from "../../state/attachments/attachment-table.ts";
-import type { StateQuota } from "../../state/quota/state-quota.ts";
 import { AttachmentChanges } from "./attachment-changes.ts";
-import { CallerPart, observedUser } from "./caller-reads.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
-import { ScheduleChanges, type ScheduleSink } from "./schedule-changes.ts";
-
-/** Takes the events of each command that has returned, in the order of execution. */
-export interface EventSink {
-  /** The value of `Invocation.restoreMark`. */
-  readonly restoreMark?: number;
-  /** The number of the newest event. */
-  readonly count?: number;
-  /** The event is within {@link INVOCATION_LIMITS}, and its arrays belong to the sink. Must not throw. */
-  append(event: ServiceEvent, writer: Digest): void;
-}
-
-/**
- * Determines the result of `now()`: a number is returned, null throws {@link TimeNeeded}, a text is thrown as
- * an error.
- */
-export type TimeAnswer = number | null | string;
-
-/** The error message of `now()` and `schedule()` in a cluster without an agreed time. */
-export const NO_TIME = "this cluster has no agreed time";
-
-/** The circumstances of an operation: its caller, its position in the order, and the agreed time. */
-export interface Occasion {
-  /** A key, or the id of a certified key's user. */
-  readonly caller: Digest;
-  readonly user?: User | undefined;
-  /** The key that has signed the request, if there is a request. */
-  readonly key?: Digest | undefined;
-  /**
-   * The digest of the request, or a digest that only this scheduled command has. Null for a query outside the
-   * order.
-   */
-  readonly origin: Digest | null;
-  readonly isScheduled: boolean;
-  /** As `Invocation.isForOldLibrary`. */
-  readonly isForOldLibrary?: boolean | undefined;
-  readonly seq: SequenceNumber;
-  readonly entry: number;
-  readonly time: TimeAnswer;
-  /** What `now()` returns in place of a numeric `time`: the elapsed time, for the key-value store. */
-  readonly serviceTime?: number | undefined;
-  /** The size of a scheduled command. */
-  readonly scheduledBytes?: number | undefined;
-}
-
-export interface InvocationOptions {
-  readonly hash: Hash;
-  readonly clientPolicy?: object & { readonly names?: ReadonlyMap<Digest, string> | undefined };
-  /** Receives the emitted events. Without a sink, events are validated and then dropped. */
-  readonly events?: EventSink | undefined;
-  readonly schedule?: ScheduleSink | undefined;
-  /** Absent below feature level 5. */
-  readonly quota?: StateQuota | undefined;
-  /** Absent below feature level 8. */
-  readonly attachments?: AttachmentTable | undefined;
-  /** Feature level 1 if absent. */
-  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections" | "storageLevel">;
-}
-
-/** The organisation of a user, or the name under which a key is listed. */
-export function nameOfCaller(
-  { caller, user }: Pick<Occasion, "caller" | "user">,
-  { clientPolicy }: Pick<InvocationOptions, "clientPolicy">,
-): string | undefined {
-  return user?.organisation ?? clientPolicy?.names?.get(caller);
-}
+import { type InvocationOptions, NO_TIME, type Occasion } from "./occasion.ts";
+import { ScheduleChanges } from "./schedule-changes.ts";
+import { Surroundings } from "./surroundings.ts";
 
 const ID_PREFIX = encodeUtf8("destiny operation id");
 const SEED_PREFIX = encodeUtf8("destiny operation seed");
-const NO_OCCASION: Occasion = { caller: "", origin: "", isScheduled: false, seq: 0, entry: 0, time: NO_TIME };
 /** The error is created once and reused, because capturing a stack trace costs more than most commands. */
 const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
 
@@ -103,11 +34,8 @@ export class RunningInvocation implements Invocation {
   isBundled = false;
   /** Whether this operation has called `now`. */
   hasAskedTime = false;
-  /** The `CallerPart`s that this operation has read. They are complete only for a query outside the order. */
-  callerReads = 0;
-  readonly #options: InvocationOptions;
+  readonly #around: Surroundings;
   readonly #eventsBytesMax: number;
-  #occasion: Occasion = NO_OCCASION;
   #operationIndex = 0;
   #isInCommand = false;
   #needsTime = false;
@@ -119,57 +47,55 @@ export class RunningInvocation implements Invocation {
 
   constructor(options: InvocationOptions, eventsBytesMax: number = INVOCATION_LIMITS.eventsBytesMax) {
     this.#eventsBytesMax = eventsBytesMax;
-    this.#options = options;
+    this.#around = new Surroundings(options);
     this.work = { units: 0, skipsCollections: options.parameters?.uncountedCollections === true };
   }
 
+  /** What this operation has read beside the service's state. */
+  get reads(): Readonly<Pick<Surroundings, "callerReads" | "hasReadReplica">> {
+    return this.#around;
+  }
+
   get caller(): Digest {
-    this.callerReads |= CallerPart.Id;
-    return this.#occasion.caller;
+    return this.#around.caller;
   }
 
   get clientName(): string | undefined {
-    this.callerReads |= CallerPart.Name;
-    return nameOfCaller(this.#occasion, this.#options);
+    return this.#around.clientName;
   }
 
   get user(): User | undefined {
-    const { user } = this.#occasion;
-    this.callerReads |= CallerPart.Roles;
-    if (user === undefined || this.isOrdered) return user;
-    return observedUser(user, (part) => {
-      this.callerReads |= part;
-    });
+    return this.#around.user;
   }
 
   get isScheduled(): boolean {
-    return this.#occasion.isScheduled;
+    return this.#around.occasion.isScheduled;
   }
 
   get isForOldLibrary(): boolean | undefined {
-    return this.#occasion.isForOldLibrary;
+    return this.#around.occasion.isForOldLibrary;
   }
 
   get isOrdered(): boolean {
-    return this.#occasion.origin !== null;
+    return this.#around.occasion.origin !== null;
   }
 
   get restoreMark(): number {
-    return this.#options.events?.restoreMark ?? 0;
+    return this.#around.restoreMark;
   }
 
   get featureLevel(): number | undefined {
-    return this.#options.parameters?.featureLevel;
+    return this.#around.settings.parameters?.featureLevel;
   }
 
   get reserve(): Invocation["reserve"] {
-    const { quota } = this.#options;
-    if (!(this.#isInCommand && quota?.isActive === true && quota.sizes.isPaged)) return undefined;
+    const quota = this.#quotaOfCommand;
+    if (!(quota?.isActive === true && quota.sizes.isPaged)) return undefined;
     return (bytes) => quota.reserve(bytes, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
   }
 
   get requestStep(): Invocation["requestStep"] {
-    if (!this.#isInCommand || this.#options.schedule?.runsSteps !== true) return undefined;
+    if (!this.#isInCommand || this.#around.replica.schedule?.runsSteps !== true) return undefined;
     return () => {
       this.#changesOfSchedule().wantsStep = true;
     };
@@ -182,11 +108,10 @@ export class RunningInvocation implements Invocation {
 
   /** Begins the operation with this index in its request. */
   begin(occasion: Occasion, index: number, isBundled = false): void {
-    this.#occasion = occasion;
+    this.#around.begin(occasion);
     this.isBundled = isBundled;
     this.#operationIndex = index;
     this.hasAskedTime = false;
-    this.callerReads = 0;
     this.#needsTime = false;
     this.#repetition = "none";
   }
@@ -206,15 +131,15 @@ export class RunningInvocation implements Invocation {
   }
 
   provisionalTime(): number | undefined {
-    const { time, origin } = this.#occasion;
+    const { time, origin } = this.#around.occasion;
     if (typeof time === "number" || origin === null || this.#repetition === "running") return undefined;
-    return this.#options.schedule?.latestTime ?? 0;
+    return this.#around.replica.schedule?.latestTime ?? 0;
   }
 
   /** Allows events and scheduled commands until {@link endCommand}. */
   beginCommand(): void {
     this.#isInCommand = true;
-    const { quota, parameters } = this.#options;
+    const { quota, parameters } = this.#around.replica;
     if (quota?.isActive === true) quota.begin(this.isScheduled && rulesOf(parameters).deadlines);
   }
 
@@ -223,9 +148,9 @@ export class RunningInvocation implements Invocation {
    * drops them otherwise. Returns the outcome of a command that the quota refuses.
    */
   endCommand(hasReturned: boolean): Outcome | null {
-    const { quota } = this.#options;
+    const quota = this.#quotaOfCommand;
     let refusal: Outcome | null = null;
-    if (this.#isInCommand && quota?.isActive === true)
+    if (quota?.isActive === true)
       refusal = hasReturned
         ? quota.commit(this.caller, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
         : quota.abort();
@@ -239,31 +164,31 @@ export class RunningInvocation implements Invocation {
     this.#scheduleChanges = null;
     this.#eventBytes = 0;
     if (!hasReturned || refusal !== null) return refusal;
-    for (const event of events) this.#options.events?.append(event, this.#occasion.caller);
+    for (const event of events) this.#around.replica.events?.append(event, this.caller);
     scheduleChanges?.commit();
     return null;
   }
 
   stateSize(): StateSize | undefined {
-    return this.#options.quota?.size;
+    return this.#around.replica.quota?.size;
   }
 
   id(): Digest {
-    const origin = this.#occasion.origin ?? this.#postpone();
+    const origin = this.#around.occasion.origin ?? this.#postpone();
     const out = Writer.pooled(64).raw(ID_PREFIX).digest(origin).u32(this.#operationIndex);
-    return this.#options.hash(out.finish());
+    return this.#around.settings.hash(out.finish());
   }
 
   seed(): Digest {
-    const { seq, entry } = this.#occasion;
-    return this.#options.hash(
+    const { seq, entry } = this.#around.occasion;
+    return this.#around.settings.hash(
       Writer.pooled(64).raw(SEED_PREFIX).digest(this.id()).u48(seq).u16(entry).finish(),
     );
   }
 
   now(): number {
     this.hasAskedTime = true;
-    const { time, serviceTime } = this.#occasion;
+    const { time, serviceTime } = this.#around.occasion;
     if (typeof time === "number") return serviceTime ?? time;
     if (time !== null) throw new Error(time);
     return this.#postpone();
@@ -291,7 +216,7 @@ export class RunningInvocation implements Invocation {
     let bytes = this.#eventBytes + type.length + key.length + data.length;
     let readers: ServiceEvent["readers"];
     if (named !== undefined) {
-      const { eventReaders, eventRoles } = rulesOf(this.#options.parameters);
+      const { eventReaders, eventRoles } = rulesOf(this.#around.settings.parameters);
       if (!eventReaders) throw new Error(NO_READERS);
       readers = checkReaders(named, eventRoles);
       // The log stores each text after its length.
@@ -331,12 +256,12 @@ export class RunningInvocation implements Invocation {
 
   eraseAttachment(id: string): boolean {
     const isErased = this.#changesOfAttachments().erase(id);
-    if (isErased) this.#options.quota?.allowExcess();
+    if (isErased) this.#around.replica.quota?.allowExcess();
     return isErased;
   }
 
   #changesOfAttachments(): AttachmentChanges {
-    const { attachments } = this.#options;
+    const { attachments } = this.#around.replica;
     if (!this.#isInCommand)
       throw new Error("only a command can take or erase attachments, and a query cannot");
     if (attachments === undefined)
@@ -344,20 +269,24 @@ export class RunningInvocation implements Invocation {
     this.work.units += WORK.attachment;
     this.#attachmentChanges ??= new AttachmentChanges(
       attachments,
-      rulesOf(this.#options.parameters).takenReferences,
+      rulesOf(this.#around.settings.parameters).takenReferences,
     );
     return this.#attachmentChanges;
   }
 
+  get #quotaOfCommand(): InvocationOptions["quota"] {
+    return this.#isInCommand ? this.#around.replica.quota : undefined;
+  }
+
   get #canCancel(): boolean {
-    return rulesOf(this.#options.parameters).cancellation;
+    return rulesOf(this.#around.settings.parameters).cancellation;
   }
 
   #changesOfSchedule(): ScheduleChanges {
-    const { schedule } = this.#options;
+    const { schedule } = this.#around.replica;
     if (schedule === undefined) throw new Error(NO_TIME);
-    const { caller, scheduledBytes } = this.#occasion;
-    this.#scheduleChanges ??= new ScheduleChanges(schedule, caller, scheduledBytes, this.user);
+    const { scheduledBytes } = this.#around.occasion;
+    this.#scheduleChanges ??= new ScheduleChanges(schedule, this.caller, scheduledBytes, this.user);
     return this.#scheduleChanges;
   }
 }

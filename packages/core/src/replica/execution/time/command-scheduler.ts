@@ -5,7 +5,7 @@ import { kindOfNamedCall } from "../../../service/interface/call-kind.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { ClientChange } from "../../state/members/client-change.ts";
-import { NO_TIME } from "../invocation/running-invocation.ts";
+import { NO_TIME } from "../invocation/occasion.ts";
 import type { ScheduleDemand, ScheduledCommand, ScheduleSink } from "../invocation/schedule-changes.ts";
 import type { AgreedTimeOptions } from "./agreed-time-options.ts";
 import type { LeaseTime } from "./lease-time.ts";

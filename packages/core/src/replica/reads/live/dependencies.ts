@@ -19,6 +19,8 @@ interface Reads<Reader> {
   readonly ranges: ReadRange<Reader>[];
   /** Counts repeated reads too. */
   count: number;
+  /** Whether the run has read something without a name. */
+  hasReadAll: boolean;
 }
 
 /** Records what queries read, and reports a query once when any of that is written. */
@@ -45,7 +47,7 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
 
   /** Runs the query of a reader that is new or outdated. */
   record<Result>(reader: Reader, run: () => Result): { result: Result; readCount: number } {
-    const reads: Reads<Reader> = { reader, names: new Set(), ranges: [], count: 0 };
+    const reads: Reads<Reader> = { reader, names: new Set(), ranges: [], count: 0, hasReadAll: false };
     this.#running = reads;
     try {
       return { result: run(), readCount: reads.count };
@@ -67,6 +69,10 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
 
   read(name: string): void {
     this.#countRead()?.names.add(name);
+  }
+
+  readAll(): void {
+    if (this.#running !== undefined) this.#running.hasReadAll = true;
   }
 
   readRange(index: string, from: string, to: string | undefined): KeyRange | undefined {
@@ -108,7 +114,8 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
 
   #file(reads: Reads<Reader>): void {
     const { reader } = reads;
-    if (!this.#isObserved || isTooLong(reads) || !this.#memory.take(reader.caller, bytesOf(reads)))
+    const isComplete = this.#isObserved && !reads.hasReadAll && !isTooLong(reads);
+    if (!isComplete || !this.#memory.take(reader.caller, bytesOf(reads)))
       return void this.#unrecorded.add(reader);
 
     this.#reads.set(reader, reads);

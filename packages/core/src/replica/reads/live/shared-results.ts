@@ -63,7 +63,10 @@ export function nameOf(subject: Digest, caller: Caller, parts: number): string {
 export interface SharedResultsOptions {
   readonly service: Pick<Service, "state" | "readsWithSlot" | "orderedReads">;
   readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
-  readonly runner: Pick<OperationRunner, "runBorrowed" | "work" | "callerOf" | "callerReads">;
+  readonly runner: Pick<
+    OperationRunner,
+    "runBorrowed" | "work" | "callerOf" | "callerReads" | "hasReadReplica"
+  >;
   readonly hash: Hash;
 }
 
@@ -159,9 +162,11 @@ export class SharedResults {
     this.#observe(true);
     // A query that is refused before its run must not get the name of the one before.
     runner.work.usage = undefined;
-    const { result: outcome, readCount } = this.#dependencies.record(result, () =>
-      runner.runBorrowed(operation, client),
-    );
+    const { result: outcome, readCount } = this.#dependencies.record(result, () => {
+      const borrowed = runner.runBorrowed(operation, client);
+      if (runner.hasReadReplica) this.#dependencies.readAll();
+      return borrowed;
+    });
     result.parts = runner.callerReads | (outcome === null ? CallerPart.Slot : 0);
     result.functionName = functionNameOf(runner.work);
     result.name = nameOf(subject, caller, result.parts);

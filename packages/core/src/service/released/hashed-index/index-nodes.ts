@@ -19,7 +19,7 @@ export interface NodeRecords {
   heldNodes: number;
   readonly searchesNodes: boolean;
   readonly observer: StateObserver | undefined;
-  record(name: string): Uint8Array | undefined;
+  indexNode(name: string): Uint8Array | undefined;
   countRecord(bytes: number): void;
   saveRecord(name: string, json: string | Uint8Array): number;
   delete(name: string): void;
@@ -84,7 +84,7 @@ export class IndexNodes implements OpenRecords {
   }
 
   leaf(id: number): Leaf {
-    return this.#leaves?.get(id) ?? new Leaf(this.#changes.record(this.#nameOf(id)));
+    return this.#leaves?.get(id) ?? new Leaf(this.#changes.indexNode(this.#nameOf(id)));
   }
 
   /** The content is encoded when the command succeeds. */
@@ -144,7 +144,7 @@ export class IndexNodes implements OpenRecords {
       node.isUsed = true;
       return node;
     }
-    const json = this.#changes.record(this.#nameOf(id));
+    const json = this.#changes.indexNode(this.#nameOf(id));
     if (json === undefined) return undefined;
     const text = decodeUtf8(json);
     const content = id === HEAD ? (parseStored(text) as unknown as Head) : Branch.decode(text);

@@ -9,6 +9,7 @@ import zlib from "node:zlib";
 import { checkUse } from "../../../determinism/guard/resource-guard.ts";
 import { currentLoading, refuseAction } from "../../../realm/loading.ts";
 import { type Members, NodeModules } from "../../../realm/node-modules.ts";
+import { noteModule } from "../inspect-use.ts";
 
 type Class = new (...args: unknown[]) => object;
 
@@ -48,6 +49,7 @@ export class UnlistedModules extends NodeModules {
 
   override get(specifier: string): Members {
     const name = specifier.replace(/^node:/, "");
+    noteModule(name);
     if (name !== "v8") return name === "async_hooks" ? this.#asyncHooks : super.get(specifier);
     if (this.#v8 !== undefined) return this.#v8;
     const copy = { ...super.get(name) };
