@@ -25,6 +25,7 @@ import { PRIME_BUGS } from "./bugs/protocols/prime.ts";
 import { RCC_BUGS } from "./bugs/protocols/rcc.ts";
 import { SBFT_BUGS } from "./bugs/protocols/sbft.ts";
 import { READMISSION_BUGS } from "./bugs/readmission.ts";
+import { RECORDED_READ_BUGS } from "./bugs/recorded-reads.ts";
 import { REPLICA_BUGS } from "./bugs/replica.ts";
 import { STATE_TRANSFER_BUGS } from "./bugs/state-transfer.ts";
 import { TIME_BUGS } from "./bugs/time.ts";
@@ -64,6 +65,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...ATTACHMENT_BUGS,
   ...LIVE_QUERY_BUGS,
   ...LOST_QUORUM_BUGS,
+  ...RECORDED_READ_BUGS,
   ...UNANIMOUS_READ_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,

@@ -1,0 +1,145 @@
+import type { Effect } from "@destiny/core/effects/effects";
+import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
+import { LiveFeeds } from "@destiny/core/replica/reads/live/live-feeds";
+import { SharedResults } from "@destiny/core/replica/reads/live/shared-results";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import type { Service } from "@destiny/core/service/interface/service";
+import { encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
+import type { CertifiedRead } from "@destiny/core/wire/clients/client-reads";
+import { encodeFeedRequest } from "@destiny/core/wire/clients/live-messages";
+import { decodePush, encodePushRequest, weightOf } from "@destiny/core/wire/clients/push-messages";
+import { decodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { digestOf } from "@destiny/crypto/hash/sha256";
+import { keyOf, request, Stage } from "../time/stage.ts";
+
+const FEED = "f".repeat(32);
+const PUBLIC_KEY = new Uint8Array(32);
+/** Far more ticks than the budgets for live queries need for a few small queries. */
+const TICKS_MAX = 100;
+
+/** The name of a function, and its argument. */
+export type Call = readonly [name: string, argument?: Json];
+
+/** One replica's execution of a service, with its shared results and live feeds. Outcomes are given as texts. */
+export class ReadingReplica {
+  readonly stage: Stage;
+  readonly service: Service;
+  /** How many queries have run outside the order. */
+  runs = 0;
+  readonly #results: SharedResults;
+  readonly #feeds: LiveFeeds;
+  readonly #effects: Effect[] = [];
+  readonly #acknowledgements: (() => void)[] = [];
+
+  /** With `after`, the replica continues the state of that one. */
+  constructor(service: Service, after?: ReadingReplica) {
+    this.service = service;
+    service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+    this.stage = new Stage({}, { service, ...(after && { after: after.stage }) });
+    const { options, state } = this.stage;
+    const onCall = (): void => {
+      this.runs += 1;
+    };
+    const runner = new OperationRunner({ ...options, events: state.events, quota: state.quota, onCall });
+    this.#results = new SharedResults({ ...options, runner });
+    this.#feeds = new LiveFeeds({
+      results: this.#results,
+      hash: digestOf,
+      keyAgreement: { publicKey: PUBLIC_KEY, macWith: () => digestOf },
+      jobs: { certify() {} },
+      port: { setTimer() {} },
+      outbox: { push: (effect) => void this.#effects.push(effect) },
+      readerOf: (key) => runner.callerOf(key),
+      actsAs: () => true,
+      isServing: () => true,
+      position: () => ({ seq: this.stage.seq, entry: 0 }),
+      slots: () => ({ first: this.stage.seq, last: this.stage.seq }),
+    });
+  }
+
+  command(call: Call): string {
+    const [outcome] = this.#order("writer", [operationOf(OperationKind.Command, call)]);
+    this.#results.onExecuted();
+    return present(outcome, "an outcome");
+  }
+
+  /** Ends a round, which runs a background step if one is pending. */
+  step(): void {
+    this.stage.agree(this.stage.seq + 1);
+    this.#results.onExecuted();
+  }
+
+  checkpoint(): void {
+    this.#results.onCheckpoint();
+  }
+
+  /** Runs the queries in a slot, which shares nothing. */
+  readOrdered(client: string, queries: readonly Call[]): string[] {
+    return this.#order(client, queries.map(queryOf));
+  }
+
+  /** Answers the queries as reads without a slot. */
+  read(client: string, queries: readonly Call[]): string[] {
+    return queries.map((query) => this.#read(client, query));
+  }
+
+  /** Opens a feed. The returned list has the last pushed outcome of each query. */
+  watch(client: string, queries: readonly Call[]): readonly string[] {
+    const shown = queries.map(() => "nothing yet");
+    let received = 0;
+    const send = (topic: number, bytes: Uint8Array, reply: typeof onPush = () => undefined): void =>
+      this.#feeds.open({ client: keyOf(client), topic, request: bytes, reply });
+    const pushRequest = (): Uint8Array =>
+      encodePushRequest({ feed: FEED, publicKey: PUBLIC_KEY, received, wantsOutcomes: true });
+    const onPush = (push: CertifiedRead | number): void => {
+      if (typeof push === "number") throw new Error(`the feed has ended with the refusal ${push}`);
+      // A first hint has no outcome, which a client then reads.
+      for (const { id, outcome } of present(decodePush(push, received, digestOf), "a valid push").hints)
+        shown[id] = outcome.length > 0 ? textOf(decodeOutcome(outcome)) : this.#read(client, queries[id] as Call);
+      received += weightOf(push);
+      this.#acknowledgements.push(() => send(ReadTopic.Push, pushRequest()));
+    };
+    const changes = queries.map((query, id) => ({ id, operation: queryOf(query) }));
+    send(ReadTopic.Live, encodeFeedRequest({ feed: FEED, answered: 0, changes: [] }));
+    send(ReadTopic.Push, pushRequest(), onPush);
+    send(ReadTopic.Live, encodeFeedRequest({ feed: FEED, answered: 1, changes }));
+    return shown;
+  }
+
+  /** Lets time pass until no live query waits for a run, and delivers the pushes. */
+  settle(): void {
+    for (let tick = 0; tick < TICKS_MAX; tick += 1) {
+      this.#feeds.tick();
+      this.#feeds.endPause();
+      this.#feeds.proceed();
+      for (const effect of this.#effects.splice(0)) if (effect.type === "answer") effect.deliver();
+      for (const acknowledge of this.#acknowledgements.splice(0)) acknowledge();
+      if ([...this.#feeds.audiences].every(({ result }) => result !== undefined)) return;
+    }
+  }
+
+  #read(client: string, query: Call): string {
+    return textOf(present(this.#results.read(queryOf(query), keyOf(client)), "no need for a slot"));
+  }
+
+  #order(client: string, operations: readonly Uint8Array[]): string[] {
+    const [results] = this.stage.execute(request(client, this.stage.seq + 1, operations));
+    return present(results, "a reply").map((bytes) => textOf(decodeOutcome(bytes)));
+  }
+}
+
+function operationOf(kind: OperationKind, call: Call): Uint8Array {
+  return encodeOperation(kind, encodeJson(call as Json));
+}
+
+function queryOf(call: Call): Uint8Array {
+  return operationOf(OperationKind.Query, call);
+}
+
+function textOf(outcome: Outcome): string {
+  return outcome.ok ? decodeUtf8(outcome.result) : `failed: ${outcome.text}`;
+}
