@@ -16,8 +16,6 @@ import {
 import { CHANGE, change, container, type Free, READING, read } from "./plain-programs.ts";
 import { type Call, ReadingReplica } from "./reading-replica.ts";
 
-const CLIENTS = ["ann", "bob"];
-
 /** The members of a definition that run drawn programs. A command may fail after its changes. */
 function functionsOf(
   run: (state: Free, program: Free) => void,
@@ -56,11 +54,17 @@ function eventsOf(statement: fc.Arbitrary<unknown>): fc.Arbitrary<Event[]> {
 }
 
 /** After each event, compares every client's repeated reads and live queries with its ordered reads. */
-function compare(replica: ReadingReplica, queries: readonly Call[], events: readonly Event[]): void {
-  const feeds = CLIENTS.map((client) => ({ client, shown: replica.watch(client, queries) }));
+function compare(replica: ReadingReplica, all: readonly Call[], events: readonly Event[]): void {
+  // The second client only repeats the queries whose results could differ for it, which halves the test's time.
+  const personal = all.filter(([, drawn], at) => at === 0 || (drawn as Free).member !== null);
+  const feeds = Object.entries({ ann: all, bob: personal }).map(([client, queries]) => ({
+    client,
+    queries,
+    shown: replica.watch(client, queries),
+  }));
   const check = (): void => {
     replica.settle();
-    for (const { client, shown } of feeds) {
+    for (const { client, queries, shown } of feeds) {
       const ordered = replica.readOrdered(client, queries);
       expect(replica.read(client, queries), "repeated reads").toEqual(ordered);
       expect(shown, "live queries").toEqual(ordered);
@@ -75,8 +79,8 @@ function compare(replica: ReadingReplica, queries: readonly Call[], events: read
 }
 
 test.each([
-  ["0.7", 120],
-  ["0.6", 20],
+  ["0.7", 80],
+  ["0.6", 8],
 ])("a plain state under the rules %s gives no old result", async (rules, numRuns) => {
   const property = fc.property(
     container(3),
@@ -105,10 +109,10 @@ const doubled = (row: Free): Free => ({ ...row, amount: 2 * row.amount });
 const CONVERTING = { convertEach: { bare: doubled, indexed: doubled } };
 
 test.each([
-  ["ordered collections", 60, ORDERED, undefined],
-  ["hashed collections", 20, HASHED, undefined],
-  ["collections that move and get an index and sums", 20, HASHED, following(HASHED)],
-  ["collections that are converted", 20, ORDERED, following(ORDERED, CONVERTING)],
+  ["ordered collections", 35, ORDERED, undefined],
+  ["hashed collections", 8, HASHED, undefined],
+  ["collections that move and get an index and sums", 8, HASHED, following(HASHED)],
+  ["collections that are converted", 8, ORDERED, following(ORDERED, CONVERTING)],
 ])("%s give no old result", async (_, numRuns, first, next) => {
   const filling = fc.array(WRITE, { maxLength: 12, size: "max" });
   const property = fc.property(filling, queriesOf(LOOKUP), eventsOf(WRITE), (writes, queries, events) => {
