@@ -99,7 +99,8 @@ export class ReadingReplica {
       if (typeof push === "number") throw new Error(`the feed has ended with the refusal ${push}`);
       // A first hint has no outcome, which a client then reads.
       for (const { id, outcome } of present(decodePush(push, received, digestOf), "a valid push").hints)
-        shown[id] = outcome.length > 0 ? textOf(decodeOutcome(outcome)) : this.#read(client, queries[id] as Call);
+        shown[id] =
+          outcome.length > 0 ? textOf(decodeOutcome(outcome)) : this.#read(client, queries[id] as Call);
       received += weightOf(push);
       this.#acknowledgements.push(() => send(ReadTopic.Push, pushRequest()));
     };
@@ -110,15 +111,16 @@ export class ReadingReplica {
     return shown;
   }
 
-  /** Lets time pass until no live query waits for a run, and delivers the pushes. */
+  /** Lets time pass until no live query waits for a run, and all pushes are delivered. */
   settle(): void {
     for (let tick = 0; tick < TICKS_MAX; tick += 1) {
+      const hasAllResults = [...this.#feeds.audiences].every(({ result }) => result !== undefined);
       this.#feeds.tick();
       this.#feeds.endPause();
       this.#feeds.proceed();
+      if (hasAllResults && this.#effects.length === 0) return;
       for (const effect of this.#effects.splice(0)) if (effect.type === "answer") effect.deliver();
       for (const acknowledge of this.#acknowledgements.splice(0)) acknowledge();
-      if ([...this.#feeds.audiences].every(({ result }) => result !== undefined)) return;
     }
   }
 

@@ -73,7 +73,10 @@ test("lists under a long key show their writes, and take no names of that length
 const notes = defineService({
   name: "notes",
   rules: "0.7",
-  collections: { notes: collection<string>().withIndexes({ byText: (text) => text }), tags: collection<string>() },
+  collections: {
+    notes: collection<string>().withIndexes({ byText: (text) => text }),
+    tags: collection<string>(),
+  },
   commands: { set: (state: Free, [name, key, text]: string[]) => void state[name as string].set(key, text) },
   queries: {
     one: (state) => state.notes.get("a") ?? null,
@@ -84,17 +87,20 @@ const notes = defineService({
   },
 });
 
-test.each(["one", "range", "count", "size", "index"])("the query %s does not run for other entries", (name) => {
-  const write = watched(notes.create(), [name]);
-  for (const first of [
-    ["notes", "z", "other"],
-    ["tags", "a", "first"],
-  ])
-    write(["set", first]);
-  expect(write(["set", ["notes", "a", "first"]]).runs).toBe(1);
-  expect(write(["set", ["notes", "z", "changed"]]).runs).toBe(0);
-  expect(write(["set", ["tags", "b", "first"]]).runs).toBe(0);
-});
+test.each(["one", "range", "count", "size", "index"])(
+  "the query %s does not run for other entries",
+  (name) => {
+    const write = watched(notes.create(), [name]);
+    for (const first of [
+      ["notes", "z", "other"],
+      ["tags", "a", "first"],
+    ])
+      write(["set", first]);
+    expect(write(["set", ["notes", "a", "first"]]).runs).toBe(1);
+    expect(write(["set", ["notes", "z", "changed"]]).runs).toBe(0);
+    expect(write(["set", ["tags", "b", "first"]]).runs).toBe(0);
+  },
+);
 
 test("a query of one entry does not run when the first write of another collection changes the catalog", () => {
   const write = watched(notes.create(), ["one"]);

@@ -22,7 +22,8 @@ function resultAfterWrite(top: string, result: string): { result: unknown; runs:
   service.state.observe?.(dependencies);
   const invocation = { isOrdered: false, check() {} } as Invocation;
   const read = () =>
-    dependencies.record({ caller: "" }, () => decodeJson(service.query(encodeJson(["read"]), invocation))).result;
+    dependencies.record({ caller: "" }, () => decodeJson(service.query(encodeJson(["read"]), invocation)))
+      .result;
   const before = read();
   service.apply(encodeJson(["book"]));
   dependencies.onExecuted();
