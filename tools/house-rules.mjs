@@ -17,12 +17,14 @@ const machinePath = new RegExp(`(?<![\\w./])(${[...neighbours, "/(home|Users)/\\
 const quorumArithmetic =
   /\b[23]\s*\*\s*(\w+\.)*#?f\b|(?<!\w)#?f\s*(\*\s*[23]|\+\s*1)\b|\bn\s*-\s*(\w+\.)*#?f\b|\bn(\s*-\s*1\))?\s*\/\s*[23]\b|\bquorum\s*[+-]\s*\d/;
 
+const withoutComment = (text) => text.replace(/^\s*(\/?\*|\/\/).*|\s\/\/.*/, "");
+
 const rules = [
   {
     says: "quorum arithmetic belongs to core/kernel/fault-model.ts",
     // Tests do their own arithmetic, so that they notice a mistake in the fault model.
     files: /^(packages|lab)\/(?!testkit\/)[^/]+\/src\/(?!kernel\/fault-model\.ts).*(?<!\.(test|bench))\.ts$/,
-    line: (text) => quorumArithmetic.test(text.replace(/^\s*(\/?\*|\/\/).*|\s\/\/.*/, "")),
+    line: (text) => quorumArithmetic.test(withoutComment(text)),
   },
   {
     says: "the composition names no base protocol: catalogue.ts does",
@@ -34,6 +36,14 @@ const rules = [
     files:
       /^(packages|lab)\/(?!system\/src\/files\/(replace-file|background-writing)\.ts)[^/]+\/src\/.*(?<!\.test)\.ts$/,
     line: (text) => /\brenameSync\b|\brename\(|^import .*\brename\b/.test(text),
+  },
+  {
+    says: "a sync must not be trusted after a failed one: use system/files/writing.ts",
+    files: /^packages\/(?!system\/src\/files\/writing\.ts)[^/]+\/src\/.*(?<!\.test)\.ts$/,
+    line: (text) =>
+      /\bf(data)?sync(Sync)?\b|\.(data)?sync\b|\bflush: (?!\(|false)|\bO_D?SYNC\b|"[ar]s\+"/.test(
+        withoutComment(text),
+      ),
   },
   {
     says: "this import would slow every start: use system/network/http.ts",

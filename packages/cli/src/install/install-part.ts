@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { readClusterFile } from "@destiny/client/cluster-file";
@@ -9,6 +9,7 @@ import type { HostPort } from "@destiny/node/genesis/genesis";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { readText } from "@destiny/system/files/read-text";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { createDurably } from "@destiny/system/files/writing";
 import { Failure, UsageError } from "../output/failure.ts";
 import { readAuditorKey } from "./backup-key.ts";
 import { checkProject, PACKAGES, stageCode, switchCode } from "./code.ts";
@@ -169,7 +170,7 @@ function writeGatewayFiles(
   mkdirSync(target, { recursive: true, mode: 0o700 });
   for (const [name, content] of Object.entries(all)) {
     rmSync(draft, { force: true });
-    writeFileSync(draft, content, { flag: "wx", mode: 0o600, flush: true });
+    createDurably(draft, content, 0o600);
     renameDurably(draft, join(target, name));
   }
   giveTo(USERS.gateway, root, folder);

@@ -1,10 +1,12 @@
 // A page has `destiny/browser/replaced/local-files.ts` in place of this module.
+
 import { randomUUID } from "node:crypto";
 import { type FileHandle, open, realpath, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { Writer } from "@destiny/core/wire/writer";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { syncFile } from "@destiny/system/files/writing";
 import { type Content, contentOfBytes, partsOf } from "./content.ts";
 import { discard } from "./discard.ts";
 
@@ -64,8 +66,10 @@ export async function saveAs(name: string, parts: AsyncIterable<Uint8Array>): Pr
   const path = former === undefined ? name : await realpath(name);
   const unfinished = join(await realpath(dirname(path)), `destiny-${randomUUID()}.part`);
   try {
-    await writeFile(unfinished, parts, { flag: "wx", flush: true, mode: former?.mode ?? 0o666 });
-    renameDurably(unfinished, path);
+    await using file = await open(unfinished, "wx", former?.mode ?? 0o666);
+    await writeFile(file, parts);
+    await syncFile(file, "all");
+    renameDurably(unfinished, path, file.fd);
   } finally {
     await rm(unfinished, { force: true });
   }

@@ -33,7 +33,7 @@ export async function createSealingFile(path: string, organisation: string): Pro
 /** Adds a new key at the file's end, so that no crash loses an earlier key, and the file keeps its owner. */
 export async function addKeyToFile(path: string): Promise<SealingKey> {
   await newestKeyIn(path);
-  appendLines(path, `\n${await drawEntry()}`, { flush: true });
+  appendLines(path, `\n${await drawEntry()}`, { isDurable: true });
   return newestKeyIn(path);
 }
 

@@ -1,6 +1,7 @@
-import { closeSync, fsyncSync, openSync, statSync, writeFileSync } from "node:fs";
+import { statSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { isGroupOurs } from "@destiny/signer/folder/own-group";
+import { createDurably } from "@destiny/system/files/writing";
 
 /**
  * Throws {@link ConfigurationError} if a secret file is missing or accessible to other users. Group access is
@@ -18,25 +19,11 @@ export function checkSecretFile(path: string, remedy: string): void {
 
 /** Creates a file and syncs it. Never overwrites a file, because an overwritten key cannot be recovered. */
 export function writeNewFile(path: string, text: string, mode: 0o600 | 0o644): void {
-  const file = openNew(path, mode);
   try {
-    writeFileSync(file, text);
-    fsyncSync(file);
-  } finally {
-    closeSync(file);
-  }
-}
-
-/** Formats a value as indented JSON with a trailing newline. */
-export function toJsonText(value: unknown): string {
-  return `${JSON.stringify(value, undefined, 2)}\n`;
-}
-
-function openNew(path: string, mode: number): number {
-  try {
-    return openSync(path, "wx", mode);
+    createDurably(path, text, mode);
   } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
+    const { code, syscall } = error as NodeJS.ErrnoException;
+    if (syscall !== "open") throw error;
     if (code === "EEXIST")
       throw new ConfigurationError(`${path} exists, and is never overwritten: take a new directory`);
     throw new ConfigurationError(
@@ -44,4 +31,9 @@ function openNew(path: string, mode: number): number {
       { cause: error },
     );
   }
+}
+
+/** Formats a value as indented JSON with a trailing newline. */
+export function toJsonText(value: unknown): string {
+  return `${JSON.stringify(value, undefined, 2)}\n`;
 }

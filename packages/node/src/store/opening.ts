@@ -1,11 +1,10 @@
-import { existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { rmSync, statSync, writeFileSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { toHex } from "@destiny/core/wire/hex";
 import { renameDurably } from "@destiny/system/files/replace-file";
-import { blockOnDisk, syncDirectory } from "@destiny/system/files/writing";
+import { blockOnDisk, makeFolder, syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import {
@@ -59,9 +58,7 @@ export function identityOf(cluster: Digest, replica: ReplicaId): Identity {
 /** Makes the directory, readable by its owner only, if it is not there. */
 export function prepareDirectory(dir: string): void {
   try {
-    if (existsSync(dir)) return;
-    mkdirSync(dir, { recursive: true, mode: 0o700 });
-    syncDirectory(dirname(resolve(dir)));
+    makeFolder(dir);
   } catch (error) {
     throw new ConfigurationError(
       `The store's directory ${dir} cannot be made (${errorText(error)}). ` +

@@ -211,7 +211,7 @@ export class Store {
   saveCheckpoint(checkpoint: NewCheckpoint): void {
     const after = this.barrier();
     this.#durable.hurry(after);
-    this.#writeQueue.push({ units: this.#saving(checkpoint, this.#auditLog?.sync() ?? 0), after });
+    this.#writeQueue.push({ units: this.#saving(checkpoint, this.#auditLog?.beginSync() ?? 0), after });
     const most = checkpoint.nodes === undefined ? QUEUED_PAGE_WRITES_MAX : QUEUED_WRITES_MAX;
     this.#write(checkpoint.first === true || this.#writeQueue.length > most);
     if (checkpoint.first !== true) return;

@@ -8,6 +8,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { ExportError, FORMAT_NAME } from "@destiny/node/host/export/format";
 import { writeAllAt } from "@destiny/system/files/background-writing";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { syncFile } from "@destiny/system/files/writing";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
 import { type AttachmentSupply, sectionBytesOf, writeAttachments } from "./exported-attachments.ts";
 import {
@@ -126,7 +127,7 @@ export async function saveExport(
     const facts = await appendAfterState(state, names, options, { file, path });
     await withWriteAdvice(
       path,
-      file.sync().then(() => renameDurably(draft, path, file.fd)),
+      syncFile(file, "all").then(() => renameDurably(draft, path, file.fd)),
     );
     return facts;
   } finally {

@@ -1,5 +1,5 @@
 import { constants } from "node:fs";
-import { copyFile, open } from "node:fs/promises";
+import { copyFile } from "node:fs/promises";
 import { setTimeout } from "node:timers/promises";
 import type { ObjectName } from "@destiny/client/attachments/object";
 import type { Digest } from "@destiny/core/kernel/ids";
@@ -10,6 +10,7 @@ import type { StoredAccount } from "@destiny/node/store/file/unit";
 import { drawSalt } from "@destiny/node/store/open-log";
 import * as opening from "@destiny/node/store/opening";
 import { Store } from "@destiny/node/store/store";
+import { syncPath } from "@destiny/system/files/background-writing";
 import { syncDirectory } from "@destiny/system/files/writing";
 import type { AttachmentSink } from "./exported-attachments.ts";
 import type { NodeSink } from "./tree-check.ts";
@@ -100,8 +101,7 @@ async function copyStore(from: string, to: string, identity: opening.Identity): 
   opening.prepareDirectory(to);
   for (const pathIn of [nodesPath, dataPath]) {
     await copyFile(pathIn(from), pathIn(to), constants.COPYFILE_FICLONE);
-    const file = await open(pathIn(to), "r+");
-    await file.sync().finally(() => file.close());
+    await syncPath(pathIn(to));
   }
   const database = opening.openDatabase(to);
   const account = { ...database.readJson<StoredAccount>(METADATA_KEYS.account), salt: drawSalt() };

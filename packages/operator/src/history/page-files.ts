@@ -18,6 +18,8 @@ export interface Page extends Span {
 
 /** A page as it was read from a file. */
 export interface StoredPage extends Page {
+  /** The offset of the page in its file. */
+  readonly start: number;
   /** The offset in the file at which `answer` begins. */
   readonly answerOffset: number;
   /** The offset after the page. */
@@ -70,7 +72,15 @@ export function pageAt(bytes: Buffer, offset: number): StoredPage | null {
     const answerOffset = frameEnd(bytes, offset);
     const answer = bytes.subarray(answerOffset, answerOffset + length);
     const isIntact = answer.length === length && crc32(answer) === checksum;
-    return { ...span, answer, certificate, answerOffset, end: answerOffset + length, isIntact };
+    return {
+      ...span,
+      answer,
+      certificate,
+      start: offset,
+      answerOffset,
+      end: answerOffset + length,
+      isIntact,
+    };
   });
 }
 

@@ -1,20 +1,10 @@
-import {
-  closeSync,
-  constants,
-  fdatasyncSync,
-  ftruncateSync,
-  mkdirSync,
-  openSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-} from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { closeSync, constants, ftruncateSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { comparePositions, type Position, START } from "@destiny/node/host/history/questions";
 import { tryLockFile } from "@destiny/node/store/file/directory-lock";
-import { syncDirectory, writeAll } from "@destiny/system/files/writing";
+import { makeFolder, rewriteDurably, syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
 import {
   decodeHead,
   encodeHead,
@@ -90,7 +80,7 @@ export class PageWriter {
       const file =
         this.#file !== null && this.#file.bytes < this.#fileBytes ? this.#file : this.#startNextFile();
       writeAll(file.fd, bytes, file.bytes);
-      fdatasyncSync(file.fd);
+      syncNow(file.fd);
       file.bytes += bytes.length;
       this.#end = page.to;
       // The head file needs no sync: after a crash, an older head still names pages that are durable.
@@ -129,12 +119,13 @@ export class PageWriter {
     if (last !== null) {
       this.#file = { number, fd: openSync(join(this.#dir, fileName(number)), "r+"), bytes: last.end };
       ftruncateSync(this.#file.fd, last.end);
-      fdatasyncSync(this.#file.fd);
+      // Each page is synced before the next, so only the sync of the last one can have failed.
+      rewriteDurably(this.#file.fd, last.start, last.end);
       this.#end = last.to;
     }
     if (this.#headAtOpening === null) ftruncateSync(this.#headFd, 0);
     this.#writeHead();
-    fdatasyncSync(this.#headFd);
+    syncNow(this.#headFd);
     syncDirectory(this.#dir);
   }
 
@@ -177,7 +168,7 @@ export class PageWriter {
 
 function openHead(dir: string): number {
   try {
-    if (mkdirSync(dir, { recursive: true }) !== undefined) syncDirectory(dirname(resolve(dir)));
+    makeFolder(dir, 0o777);
     const names = readdirSync(dir).filter((name) => !name.startsWith(".") && name !== "lost+found");
     if (names.length === 0 || names.includes(HEAD_FILE) || fileNumbersIn(dir).length > 0)
       return openSync(join(dir, HEAD_FILE), constants.O_RDWR | constants.O_CREAT, 0o600);

@@ -2,7 +2,7 @@
 // false binding only makes the signer useless.
 
 import { randomUUID } from "node:crypto";
-import { existsSync, linkSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, linkSync, readdirSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
@@ -10,7 +10,7 @@ import { COUNTER_MAX, DIGEST_BYTES, REPLICAS_MAX } from "@destiny/core/kernel/id
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
 import { readText } from "@destiny/system/files/read-text";
 import { replaceFile } from "@destiny/system/files/replace-file";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { createDurably, syncDirectory } from "@destiny/system/files/writing";
 import { SIGNER_CARD_FILE, type SignerCard } from "../card.ts";
 import { INSTANCES_MAX } from "../counters/binding.ts";
 import type { HostBinding } from "../external-keys.ts";
@@ -97,7 +97,7 @@ function textOf(value: object): string {
 function writeOnce(path: string, text: string): void {
   const draft = `${path}.${randomUUID()}`;
   try {
-    writeFileSync(draft, text, { flag: "wx", flush: true });
+    createDurably(draft, text);
     linkSync(draft, path);
     syncDirectory(dirname(path));
   } finally {

@@ -10,14 +10,13 @@ import {
   readdirSync,
   rmSync,
   statSync,
-  writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import type { Shape } from "@destiny/core/kernel/json-shape";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { createDurably, syncDirectory } from "@destiny/system/files/writing";
 import { SIGNER_CARD_FILE, type SignerCard } from "../card.ts";
 import { type Address, formatAddress, parseListen } from "../connection/address.ts";
 import type { TlsIdentity } from "../connection/tls-identity.ts";
@@ -61,7 +60,7 @@ export function createExternalFolder(
   requirePrivate(directory);
   const draft = mkdtempSync(join(directory, DRAFT_PREFIX));
   writeKeyFile(join(draft, UNBOUND_FILE), { ...secrets, tls, listen: formatAddress(listen) });
-  writeFileSync(join(draft, SIGNER_CARD_FILE), `${JSON.stringify(card, undefined, 2)}\n`, { flush: true });
+  createDurably(join(draft, SIGNER_CARD_FILE), `${JSON.stringify(card, undefined, 2)}\n`);
   const isPlaced = [UNBOUND_FILE, SIGNER_CARD_FILE].every((name) => place(draft, name));
   removeDrafts(directory);
   syncDirectory(dirname(directory));
@@ -120,7 +119,7 @@ export function readBoundFolder(directory: string): Endpoint & { readonly bindin
 export function markServed(directory: string): boolean {
   const path = join(directory, SERVED_FILE);
   const hasServed = existsSync(path);
-  if (!hasServed) writeFileSync(path, "", { mode: 0o600, flush: true });
+  if (!hasServed) createDurably(path, "", 0o600);
   syncDirectory(directory);
   return hasServed;
 }

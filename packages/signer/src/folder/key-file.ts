@@ -1,7 +1,8 @@
-import { type Stats, statSync, writeFileSync } from "node:fs";
+import { type Stats, statSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { Shape, ShapeError } from "@destiny/core/kernel/json-shape";
 import { readText } from "@destiny/system/files/read-text";
+import { createDurably } from "@destiny/system/files/writing";
 import { isGroupOurs } from "./own-group.ts";
 
 const FORMAT = 1;
@@ -10,7 +11,7 @@ const FORMAT = 1;
 export function writeKeyFile(path: string, fields: object): void {
   const text = `${JSON.stringify({ format: FORMAT, ...fields }, undefined, 2)}\n`;
   try {
-    writeFileSync(path, text, { flag: "wx", mode: 0o600, flush: true });
+    createDurably(path, text, 0o600);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EEXIST") throw error;
     throw new ConfigurationError(

@@ -1,9 +1,9 @@
-import { closeSync, fdatasyncSync, openSync, readFileSync } from "node:fs";
+import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { pooledBytes } from "@destiny/core/wire/pooled-bytes";
 import { renameDurably } from "@destiny/system/files/replace-file";
-import { FILL_BYTES, syncDirectory, writeAll } from "@destiny/system/files/writing";
+import { FILL_BYTES, syncDirectory, syncNow, writeAll } from "@destiny/system/files/writing";
 import type { Binding } from "../counters/binding.ts";
 import type { CounterEntry } from "../counters/request.ts";
 import type { ThreshSignState } from "../counters/threshsign.ts";
@@ -140,7 +140,7 @@ export class Journal {
     if (this.#records > this.#capacity / 2) this.#spare ??= this.#nextFile();
     // Sync on this thread: all callers wait for this sync anyway, and two thread switches can take as long as
     // the sync itself.
-    fdatasyncSync(this.#file);
+    syncNow(this.#file);
     this.#mark = { epoch: this.#epoch, records: this.#records };
     this.#guard.note(this.#mark);
   }

@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { closeSync, existsSync, fsyncSync, openSync, readSync, writeSync } from "node:fs";
+import { closeSync, existsSync, openSync, readSync, writeSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
@@ -72,7 +72,7 @@ export class FileGuard implements RollbackGuard {
     try {
       writeSync(file, new Uint8Array(3 * SECTOR), 0, 3 * SECTOR, 0);
       writeSlot(file, 1, mark);
-      syncNow(file, fsyncSync);
+      syncNow(file, "all");
     } finally {
       closeSync(file);
     }

@@ -1,15 +1,6 @@
 // The only file that renames. `npm run rules` checks that.
 import { randomUUID } from "node:crypto";
-import {
-  closeSync,
-  fstatSync,
-  fsyncSync,
-  openSync,
-  readdirSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { closeSync, fstatSync, openSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { syncDirectory, syncNow } from "./writing.ts";
 
@@ -45,7 +36,7 @@ export function removeDraftsOf(path: string): void {
  */
 export function renameDurably(from: string, to: string, file?: number): void {
   if (file === undefined) syncWithSubfolders(from);
-  else syncNow(file, fsyncSync);
+  else syncNow(file, "all");
   renameSync(from, to);
   syncDirectory(dirname(to));
   if (dirname(from) !== dirname(to)) syncDirectory(dirname(from));
@@ -56,7 +47,7 @@ function syncWithSubfolders(path: string): void {
   try {
     const entries = fstatSync(file).isDirectory() ? readdirSync(path, { withFileTypes: true }) : [];
     for (const entry of entries) if (entry.isDirectory()) syncWithSubfolders(join(path, entry.name));
-    syncNow(file, fsyncSync);
+    syncNow(file, "all");
   } finally {
     closeSync(file);
   }

@@ -1,11 +1,11 @@
 // Changes files that people save too. Every command that adds to such a file, or edits a part of it, does so here.
+
 import { isUtf8 } from "node:buffer";
 import {
   appendFileSync,
   closeSync,
   constants,
   fstatSync,
-  fsyncSync,
   openSync,
   readFileSync,
   readSync,
@@ -14,6 +14,7 @@ import {
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { encodingOf } from "./read-text.ts";
 import { replaceFile } from "./replace-file.ts";
+import { appendDurably } from "./writing.ts";
 
 const MARK = "\ufeff";
 const LINE_FEED = 0x0a;
@@ -90,17 +91,17 @@ interface AppendOptions {
   readonly mode?: number;
   /** Further flags for opening the file. */
   readonly flags?: number;
-  readonly flush?: boolean;
+  readonly isDurable?: boolean;
 }
 
 /** Adds lines to a file in its own form, and keeps its owner. Several processes may do so at once. */
 export function appendLines(path: string, lines: string, options: AppendOptions = {}): void {
-  const { mode = 0o666, flags = 0, flush = false } = options;
+  const { mode = 0o666, flags = 0, isDurable = false } = options;
   const file = openSync(path, constants.O_RDWR | constants.O_APPEND | constants.O_CREAT | flags, mode);
   try {
     const { saved, hasOpenLine } = endOf(file, path);
-    appendFileSync(file, saved.encode(hasOpenLine ? `\n${lines}` : lines));
-    if (flush) fsyncSync(file);
+    const append = isDurable ? appendDurably : appendFileSync;
+    append(file, saved.encode(hasOpenLine ? `\n${lines}` : lines));
   } finally {
     closeSync(file);
   }

@@ -1,16 +1,8 @@
 import { hash } from "node:crypto";
-import {
-  appendFileSync,
-  closeSync,
-  constants,
-  createReadStream,
-  openSync,
-  readdirSync,
-  statSync,
-} from "node:fs";
+import { closeSync, constants, createReadStream, openSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { syncDirectory, syncNow } from "@destiny/system/files/writing";
+import { appendDurably, syncDirectory } from "@destiny/system/files/writing";
 import { Failure } from "../../output/failure.ts";
 
 const ENDING = ".imported";
@@ -52,8 +44,7 @@ export class FolderNotes {
     const file = openSync(path, APPEND, this.#mode);
     try {
       // The first line feed ends a line that a kill has torn.
-      appendFileSync(file, `\n${text}\n`);
-      syncNow(file);
+      appendDurably(file, `\n${text}\n`);
     } finally {
       closeSync(file);
     }

@@ -3,6 +3,7 @@ import { open, rm } from "node:fs/promises";
 import { createInterface } from "node:readline";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { rewriteDurably, syncFile } from "@destiny/system/files/writing";
 
 const FIRST_LINE = "Destiny idempotency keys, format 1";
 /** The file is rewritten when it is this much larger than twice its live records. */
@@ -129,6 +130,9 @@ export class KeyJournal {
     // A crash can tear only the last write, for which no command was sent and no answer was given.
     if (damaged > 0) warn(`${this.#path} has ${damaged} incomplete lines, which are ignored`);
     else if (bytes > 0) this.#fileBytes = bytes;
+    // The last sync of the earlier process may have failed.
+    await using file = await open(this.#path, "r+");
+    rewriteDurably(file.fd, 0, (await file.stat()).size);
   }
 
   /** Applies a line of the file. Returns false if the line is no record. */
@@ -168,7 +172,7 @@ export class KeyJournal {
 async function writeDurably(path: string, flags: string | number, parts: Iterable<string>): Promise<void> {
   await using file = await open(path, flags, 0o600);
   for (const part of parts) await file.writeFile(part);
-  await file.sync();
+  await syncFile(file, "all");
 }
 
 function* partsOf(lines: readonly string[]): Generator<string> {

@@ -114,7 +114,7 @@ test("fetched slots close a hole, also for the next start", async () => {
   expect(log.extentsBackFrom(9).next().value).toEqual({ after: 3, last: 9 });
   const { first, records } = present(await fetchFrom([honest(), honest(), down]), "slots");
   log.fill(first, records);
-  log.isDurable(log.sync(), true);
+  log.isDurable(log.beginSync(), true);
   for (const each of [log, logOf([], dir, 10)])
     expect([...each.extents(1)].map(({ slot }) => slot)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
 });

@@ -19,7 +19,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { renameInBackground, syncPath } from "@destiny/system/files/background-writing";
 import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
-import { isDamage } from "./damage.ts";
+import { isDamage, isFull } from "./damage.ts";
 import { Draft, type DraftParts } from "./draft.ts";
 import { Packs } from "./packs.ts";
 
@@ -158,7 +158,7 @@ export class AttachmentFiles {
       await this.#draftOf(join(this.#folder, PROGRESS)).fill([Buffer.from(text)]);
     } catch (error) {
       // A full disk must not prevent an erasure. After a restart, the older record only has work repeated.
-      if (!["ENOSPC", "EDQUOT"].includes(Object(error).code)) throw error;
+      if (!isFull(error)) throw error;
     }
   }
 
@@ -182,7 +182,11 @@ export class AttachmentFiles {
 
   #draftOf(target: string, parts: Omit<DraftParts, "onDiscarded"> = {}): Draft {
     const path = join(this.#folder, DRAFTS, randomUUID());
-    const draft: Draft = new Draft(path, target, { ...parts, onDiscarded: () => this.#drafts.delete(draft) });
+    const onDiscarded = (isInDoubt: boolean): void => {
+      this.#drafts.delete(draft);
+      if (isInDoubt) this.#syncedFolders.delete(dirname(target));
+    };
+    const draft: Draft = new Draft(path, target, { ...parts, onDiscarded });
     this.#drafts.add(draft);
     return draft;
   }

@@ -1,9 +1,8 @@
-import { existsSync, mkdirSync } from "node:fs";
 import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import type { ByteParts } from "@destiny/client/attachments/object";
 import { renameInBackground, writeAllAt } from "@destiny/system/files/background-writing";
-import { syncDirectory } from "@destiny/system/files/writing";
+import { makeFolder, syncFile } from "@destiny/system/files/writing";
 import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
 import { PACKED_BYTES_MAX } from "./pack.ts";
 
@@ -19,21 +18,14 @@ export function inLane(sync: () => Promise<void>): Promise<void> {
   return done;
 }
 
-/** Durably makes a folder and its parents, as far as they are missing. */
-export function makeFolder(folder: string): void {
-  if (existsSync(folder)) return;
-  makeFolder(dirname(folder));
-  mkdirSync(folder, { mode: 0o700 });
-  syncDirectory(dirname(folder));
-}
-
 /** What a draft needs beside its names. */
 export interface DraftParts {
   /** Stores a small object in place of a file. With this function, such an object waits in memory. */
   readonly pack?: ((object: Uint8Array) => Promise<void>) | undefined;
   /** Asked before each write, because other drafts fill the disk too. */
   readonly hasRoom?: (() => boolean) | undefined;
-  readonly onDiscarded: () => void;
+  /** `isInDoubt` says that the file may have its name, although the commit has failed. */
+  readonly onDiscarded: (isInDoubt: boolean) => void;
 }
 
 /**
@@ -103,7 +95,7 @@ export class Draft {
     this.#isDiscarded = true;
     await this.#last.catch(() => undefined);
     if (this.#exists) await rm(this.#path, { force: true });
-    this.#parts.onDiscarded();
+    this.#parts.onDiscarded(this.#exists);
   }
 
   async #writeFile(bytes: Uint8Array, position: number): Promise<void> {
@@ -116,7 +108,7 @@ export class Draft {
       this.#unsyncedBytes += bytes.length;
       if (this.#unsyncedBytes < SYNC_BYTES) return;
       this.#unsyncedBytes = 0;
-      await inLane(() => file.datasync());
+      await inLane(() => syncFile(file));
     } finally {
       await file.close();
     }

@@ -12,6 +12,8 @@ const ENTRIES = 512;
 const CHECKED_BYTES = DIGEST_BYTES + 8;
 const ENTRY_BYTES = CHECKED_BYTES + 4;
 const SECTOR_BYTES = 512;
+/** A file system reads so many bytes or none. */
+export const BLOCK_BYTES = 4_096;
 
 /** The length of the directory, and the offset of the first object. */
 export const DIRECTORY_BYTES: number = ENTRIES * ENTRY_BYTES;
@@ -93,6 +95,20 @@ export function changedRuns(before: Buffer, after: Buffer): Run[] {
     const last = runs.at(-1);
     if (last?.end === start) last.end = end;
     else runs.push({ start, end });
+  }
+  return runs;
+}
+
+/** All readable blocks of a pack, in few runs. Only a block with nothing but unused entries can be a hole. */
+export function runsToRewrite(pack: Buffer, unreadable: readonly Run[]): (Run & { mayBeHole: boolean })[] {
+  const runs: ReturnType<typeof runsToRewrite> = [];
+  for (let start = 0; start < pack.length; start += BLOCK_BYTES) {
+    if (unreadable.some((run) => run.start === start)) continue;
+    const end = Math.min(start + BLOCK_BYTES, pack.length);
+    const mayBeHole = end <= DIRECTORY_BYTES && pack.subarray(start, end).every((byte) => byte === 0);
+    const last = runs.at(-1);
+    if (last?.end === start && !last.mayBeHole && !mayBeHole) last.end = end;
+    else runs.push({ start, end, mayBeHole });
   }
   return runs;
 }

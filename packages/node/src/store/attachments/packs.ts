@@ -1,15 +1,17 @@
 import { closeSync, constants, existsSync, openSync, readdirSync, readSync, statSync } from "node:fs";
-import { open, rm } from "node:fs/promises";
+import { type FileHandle, open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { FalseBytesError, ObjectVerifier, objectBytes } from "@destiny/client/attachments/object";
 import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { syncPath, writeAllAt } from "@destiny/system/files/background-writing";
+import { makeFolder, noteRewritten, syncFile } from "@destiny/system/files/writing";
 import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
-import { isDamage } from "./damage.ts";
-import { inLane, makeFolder } from "./draft.ts";
+import { isDamage, isFull } from "./damage.ts";
+import { inLane } from "./draft.ts";
 import {
+  BLOCK_BYTES,
   changedRuns,
   DIRECTORY_BYTES,
   encodeEntry,
@@ -18,17 +20,16 @@ import {
   packWithout,
   placesOf,
   type Run,
+  runsToRewrite,
 } from "./pack.ts";
 
 const PREFIX = "pack";
-/** A file system reads so many bytes or none. */
-const BLOCK_BYTES = 4_096;
 
 /** What this process knows of a pack. */
 interface Known {
   /** No longer object fits. */
   roomBytes: number;
-  /** Whether the file and its name are durable. An earlier process may have ended before a sync. */
+  /** Whether this process has made the whole file durable. Otherwise the disk may lack bytes that can be read. */
   isSynced: boolean;
   /** Whether free bytes may be those of an interrupted write. A new entry over them would keep them from an erasure. */
   mayHaveRemains: boolean;
@@ -48,6 +49,7 @@ export class Packs {
   readonly #directory = Buffer.alloc(DIRECTORY_BYTES);
   #listed: Map<string, Known> | undefined;
   #longestName = 0;
+  #isFolderSynced = false;
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(folder: string) {
@@ -67,7 +69,8 @@ export class Packs {
   async hasDurably(id: Digest): Promise<boolean> {
     const name = this.#find(id)?.name;
     if (name === undefined) return false;
-    if (!this.#known.get(name)?.isSynced) await this.#queue(() => this.#write(name, []));
+    if (!(this.#known.get(name)?.isSynced && this.#isFolderSynced))
+      await this.#queue(() => this.#write(name, []));
     return true;
   }
 
@@ -101,6 +104,7 @@ export class Packs {
       for (const id of ids)
         for (const name of this.#packsFor(id)) idsByPack.set(name, [...(idsByPack.get(name) ?? []), id]);
       for (const [name, some] of idsByPack) if (!this.#isCleanOf(name, some)) await this.#clean(name, some);
+      await this.#syncFolder();
     });
   }
 
@@ -203,9 +207,9 @@ export class Packs {
     const cleaned = packWithout(pack, ids);
     countSpentBuffers(2 * pack.length);
     if (cleaned === null) {
+      this.#isFolderSynced = false;
       await rm(path, { force: true });
       this.#known.delete(name);
-      if (existsSync(this.#folder)) await inLane(() => syncPath(this.#folder));
       return;
     }
     const runs = [...unreadable, ...changedRuns(pack, cleaned)];
@@ -222,20 +226,37 @@ export class Packs {
   async #write(name: string, writes: readonly Write[]): Promise<void> {
     const path = join(this.#folder, name);
     const known = this.#note(name);
-    const wasSynced = known.isSynced && existsSync(path);
-    if (wasSynced && writes.length === 0) return;
+    const exists = existsSync(path);
+    const wasSynced = known.isSynced && exists;
+    if (wasSynced && writes.length === 0) return await this.#syncFolder();
     known.isSynced = false;
     known.cleanAt = undefined;
+    this.#isFolderSynced &&= exists;
     makeFolder(this.#folder);
-    const file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
-    try {
-      for (const [position, bytes] of writes) await writeAllAt(file, bytes, position);
-      await inLane(() => file.datasync());
-    } finally {
-      await file.close();
-    }
-    if (!wasSynced) await inLane(() => syncPath(this.#folder));
+    await using file = await open(path, constants.O_WRONLY | constants.O_CREAT, 0o600);
+    for (const [position, bytes] of writes) await writeAllAt(file, bytes, position);
+    if (exists && !wasSynced) await this.#rewrite(name, file);
+    await inLane(() => syncFile(file));
     known.isSynced = true;
+    await this.#syncFolder();
+  }
+
+  /** Writes all readable bytes over themselves. That includes the zeros, which may be those of a failed erasure. */
+  async #rewrite(name: string, file: FileHandle): Promise<void> {
+    const { pack, unreadable } = this.#readAll(name);
+    countSpentBuffers(pack.length);
+    for (const { start, end, mayBeHole } of runsToRewrite(pack, unreadable))
+      await writeAllAt(file, pack.subarray(start, end), start).catch((error: unknown) => {
+        // A hole has nothing on the disk, and a full disk must not prevent an erasure.
+        if (!(mayBeHole && isFull(error))) throw error;
+      });
+    noteRewritten(file.fd);
+  }
+
+  async #syncFolder(): Promise<void> {
+    if (this.#isFolderSynced || !existsSync(this.#folder)) return;
+    await inLane(() => syncPath(this.#folder));
+    this.#isFolderSynced = true;
   }
 
   #queue(change: () => Promise<void>): Promise<void> {

@@ -37,7 +37,7 @@ function recordOf(seq: number, bytes = 100): Uint8Array[] {
 
 async function fill(log: AuditLog, slots: readonly number[]): Promise<void> {
   for (const slot of slots) log.append(slot, recordOf(slot));
-  log.sync();
+  log.beginSync();
   await log.close();
 }
 

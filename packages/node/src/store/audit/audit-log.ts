@@ -1,7 +1,8 @@
 import { rmSync } from "node:fs";
-import { open, rm } from "node:fs/promises";
+import { rm } from "node:fs/promises";
 import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { syncPath } from "@destiny/system/files/background-writing";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { syncDirectory } from "@destiny/system/files/writing";
 import { type DiskWatch, UNWATCHED } from "../file/disk-health.ts";
@@ -128,14 +129,14 @@ export class AuditLog {
   }
 
   /** Begins to make all appended slots durable, and returns the last of them. */
-  sync(): SequenceNumber {
+  beginSync(): SequenceNumber {
     this.#syncUpToSlot = this.#end - 1;
     this.#startBackgroundWrite();
     return this.#syncUpToSlot;
   }
 
   /**
-   * Whether the records up to `slot`, which `sync` has returned, are durable. With `isUrgent`, blocks until
+   * Whether the records up to `slot`, which `beginSync` has returned, are durable. With `isUrgent`, blocks until
    * they are.
    */
   isDurable(slot: SequenceNumber, isUrgent: boolean): boolean {
@@ -254,7 +255,7 @@ export class AuditLog {
       this.#isLowered = false;
       await this.#timed(segments.map((segment) => segment.write()));
       if (wanted <= this.#durableSlot && !isLowered) continue;
-      await this.#timed([...segments.map((segment) => segment.sync()), this.#syncFolder()]);
+      await this.#timed([...segments.map((segment) => segment.syncData()), this.#syncFolder()]);
       for (const segment of segments) if (segment !== current) this.#closeSegment(segment);
       this.#durableSlot = Math.max(this.#durableSlot, wanted);
       this.#options.stored();
@@ -270,8 +271,7 @@ export class AuditLog {
   async #syncFolder(): Promise<void> {
     if (!this.#hasNewFiles) return;
     this.#hasNewFiles = false;
-    const folder = await open(this.#options.dir, "r");
-    await folder.sync().finally(() => folder.close());
+    await syncPath(this.#options.dir);
   }
 
   #closeSegment(segment: SegmentFile): void {

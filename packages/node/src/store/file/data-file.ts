@@ -1,6 +1,6 @@
-import { closeSync, existsSync, fstatSync, fsyncSync, ftruncateSync, openSync, readSync } from "node:fs";
+import { closeSync, existsSync, fstatSync, ftruncateSync, openSync, readSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rewriteDurably } from "@destiny/system/files/writing";
+import { rewriteDurably, syncNow } from "@destiny/system/files/writing";
 import { PageUsage } from "../checks/page-usage.ts";
 import { TreeCheck, type TreeHeader } from "../checks/tree-check.ts";
 import { pageHead } from "../checks/tree-page.ts";
@@ -118,7 +118,7 @@ export class DataFile {
     try {
       const { lastPage, pageBytes } = newestHeader(fd, path);
       ftruncateSync(fd, (lastPage + 1) * pageBytes);
-      fsyncSync(fd);
+      syncNow(fd, "all");
     } finally {
       closeSync(fd);
     }

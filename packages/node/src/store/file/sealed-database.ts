@@ -1,7 +1,7 @@
-import { closeSync, fdatasync, openSync } from "node:fs";
-import { promisify } from "node:util";
+import { closeSync, openSync } from "node:fs";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { toHex } from "@destiny/core/wire/hex";
+import { syncData } from "@destiny/system/files/writing";
 import type { RootDatabase } from "lmdb";
 import { open } from "lmdb";
 import { parseLogKey, seal } from "./layout.ts";
@@ -20,8 +20,6 @@ const SCAN_KEYS = 256;
 
 /** How much of the file Linux maps around a page that is touched. */
 const FAULT_AROUND_BYTES = 65_536;
-
-const syncData = promisify(fdatasync);
 
 /** How an LMDB file is opened. */
 export interface DatabaseOptions {

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { syncData, syncNow, writeAll } from "@destiny/system/files/writing";
+import { rewriteDurably, syncData, syncNow, writeAll } from "@destiny/system/files/writing";
 
 const writeParts = promisify(writev);
 const CLOSED = -1;
@@ -32,6 +32,8 @@ export class SegmentFile {
   #fd = CLOSED;
   #bufferedParts: Uint8Array[] = [];
   #writtenBytes: number;
+  #syncedBytes = 0;
+  #isSyncing = false;
 
   /** Names a segment of a given size, and does not touch the disk. */
   constructor(dir: string, log: LogName, number: number, bytes = 0) {
@@ -56,7 +58,7 @@ export class SegmentFile {
   /** Creates an empty segment that is open for appending. */
   static create(dir: string, log: LogName, number: number): SegmentFile {
     const segment = new SegmentFile(dir, log, number);
-    segment.#fd = openSync(segment.path, "w", 0o600);
+    segment.#fd = openSync(segment.path, "w+", 0o600);
     return segment;
   }
 
@@ -123,13 +125,20 @@ export class SegmentFile {
     this.#writtenBytes = this.bytes;
   }
 
-  sync(): Promise<void> {
-    return syncData(this.#fd);
+  /** Makes the written bytes durable, on a thread of Node's pool. Calls must not overlap. */
+  async syncData(): Promise<void> {
+    const bytes = this.#writtenBytes;
+    this.#isSyncing = true;
+    await syncData(this.#fd);
+    this.#isSyncing = false;
+    this.#syncedBytes = bytes;
   }
 
   syncNow(): void {
     this.writeNow();
-    syncNow(this.#fd);
+    // Only one of two syncs learns of a failure, and the other thread may not have told of it yet.
+    if (this.#isSyncing) rewriteDurably(this.#fd, this.#syncedBytes, this.bytes);
+    else syncNow(this.#fd);
   }
 
   close(): void {

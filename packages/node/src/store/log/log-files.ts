@@ -1,20 +1,18 @@
 import {
   closeSync,
   existsSync,
-  fdatasyncSync,
   fstatSync,
   ftruncateSync,
-  mkdirSync,
   openSync,
   readdirSync,
   readSync,
   rmSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { performance } from "node:perf_hooks";
 import type { Group, LogDevice, NewGroup } from "@destiny/core/log/log-format";
 import { syncPath } from "@destiny/system/files/background-writing";
-import { blockOnDisk, rewriteDurably, syncData, syncDirectory } from "@destiny/system/files/writing";
+import { makeFolder, rewriteDurably, syncData, syncDirectory, syncNow } from "@destiny/system/files/writing";
 import type { JobThreads } from "@destiny/system/threads/job-threads";
 import { copyToShared } from "@destiny/system/threads/shared-memory";
 import type { DiskHealth } from "../file/disk-health.ts";
@@ -90,7 +88,7 @@ export class LogFiles implements LogDevice {
       written = WRITE_GROUP_JOB.run({ fd, group });
       if (isLarge || offset === 0 || this.#speed.isSlow)
         return health.watch(this.#syncInBackground(fd, group), () => synced(written));
-      blockOnDisk(fdatasyncSync, fd);
+      syncNow(fd);
     } catch (error) {
       return health.fail(error);
     }
@@ -151,7 +149,7 @@ export class LogFiles implements LogDevice {
   #openForWriting(segment: number, offset: number): number {
     const { folder, segmentBytes } = this.#options;
     this.close();
-    if (mkdirSync(folder, { recursive: true, mode: 0o700 }) !== undefined) syncDirectory(dirname(folder));
+    makeFolder(folder);
     const fd = openSync(this.pathOf(segment), offset === 0 ? "wx" : "r+", 0o600);
     this.#written = { segment, fd };
     // A sync is cheaper if the file's size does not change. The file stays sparse, so no byte is written twice.
