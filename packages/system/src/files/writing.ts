@@ -38,7 +38,6 @@ export const FILL_BYTES = 65_536;
 const SYNC_BYTES = 1_048_576;
 const ZEROES: Uint8Array = new Uint8Array(FILL_BYTES);
 const writeTo = promisify(write);
-const syncDataOf = promisify(fdatasync);
 
 /** A failing disk can leave ever more deleted drafts in {@link failures}. */
 const FAILURES_MAX = 4_096;
@@ -72,7 +71,7 @@ export function syncNow(fd: number, extent: Extent = "data"): void {
 
 /** Makes the data of an open file durable, on another thread. */
 export function syncData(fd: number): Promise<void> {
-  return syncInBackground(fd, () => syncDataOf(fd));
+  return syncInBackground(fd, () => promisify(fdatasync)(fd));
 }
 
 /** Makes an open file durable, on another thread. */

@@ -12,6 +12,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeContent } from "@destiny/client/attachments/object";
+import { CachedFile } from "@destiny/testkit/node/cached-file";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AttachmentFiles } from "./attachment-files.ts";
 
@@ -238,4 +239,78 @@ test("the bytes of an interrupted write are removed before their room is given t
   await put(start(), 30);
 
   expect(allBytes().includes(remains.subarray(1_000))).toBe(false);
+});
+
+test.each([
+  ["a repeated write", false, false],
+  ["a repeated write after a restart", true, false],
+  ["a question", false, true],
+  ["a question after a restart", true, true],
+])("an object whose sync has failed is on the disk after %s", async (_, restarts, onlyAsks) => {
+  const { start, root } = open();
+  using pack = await CachedFile.at(root);
+  const files = start();
+  await put(files, 30);
+  const content = randomBytes(9_000);
+  const { id, head } = await describeContent([content]);
+  pack.failsNextSync = true;
+  await expect(files.write(id, [head, content])).rejects.toThrow("EIO");
+
+  const next = restarts ? start() : files;
+  if (onlyAsks) expect(await next.hasDurably(id)).toBe(true);
+  else await next.write(id, [head, content]);
+
+  expect(pack.disk.includes(content)).toBe(true);
+  expect(pack.disk.equals(readFileSync(root))).toBe(true);
+});
+
+test.each([false, true])(
+  "a repeated erasure clears the disk after a failed sync, also if it is full (restart: %s)",
+  async (restarts) => {
+    const { start, root } = open();
+    using pack = await CachedFile.at(root);
+    const files = start();
+    const kept = await put(files, 30);
+    const erased = await put(files, 9_000);
+    pack.isDiskFull = true;
+    pack.failsNextSync = true;
+    await expect(files.remove([erased.id])).rejects.toThrow("EIO");
+
+    await (restarts ? start() : files).remove([erased.id]);
+
+    expect(pack.disk.includes(erased.content.subarray(4_000, 4_020))).toBe(false);
+    expect(pack.disk.includes(kept.content)).toBe(true);
+    expect(pack.disk.equals(readFileSync(root))).toBe(true);
+  },
+);
+
+/** Makes the next sync of a folder fail. */
+function failFolderSync(): void {
+  const openFile = promises.open;
+  const sync = vi.fn(async () => undefined).mockRejectedValueOnce(new Error("EIO"));
+  vi.spyOn(promises, "open").mockImplementation(async (...given) => {
+    const file = await openFile(...given);
+    return (await file.stat()).isDirectory() ? Object.assign(file, { sync }) : file;
+  });
+  applyMocks();
+}
+
+test("a deleted pack does not count as erased while the sync of its folder has failed", async () => {
+  const { start } = open();
+  const files = start();
+  const { id } = await put(files, 30);
+  failFolderSync();
+  await expect(files.remove([id])).rejects.toThrow("EIO");
+  await expect(files.remove([id])).rejects.toThrow("EIO");
+});
+
+test("a file does not count as durable while the sync of its name has failed", async () => {
+  const { start } = open();
+  const files = start();
+  const { id, head, content } = await put(files, 20_000);
+  expect(await files.hasDurably(id)).toBe(true);
+  await files.remove([id]);
+  failFolderSync();
+  await expect(files.write(id, [head, content])).rejects.toThrow("EIO");
+  await expect(files.hasDurably(id)).rejects.toThrow("EIO");
 });

@@ -3,16 +3,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-
-// The module keeps the function that it finds when it loads. The query makes Node load a copy that no other test gets.
-const COPY = "./sealed-database.ts?counted";
-const original = fs.fdatasync;
-const fdatasync = vi.fn(original);
-Object.assign(fs, { fdatasync });
-syncBuiltinESMExports();
-const { SealedDatabase }: typeof import("./sealed-database.ts") = await import(COPY);
-fs.fdatasync = original;
-syncBuiltinESMExports();
+import { SealedDatabase } from "./sealed-database.ts";
 
 const GIB = 2 ** 30;
 const platform = process.platform;
@@ -23,13 +14,16 @@ beforeEach(() => {
 });
 
 afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
   Object.defineProperty(process, "platform", { value: platform });
   rmSync(dir, { recursive: true });
 });
 
 /** Flushes beside LMDB's own for two commits on this platform. */
 async function flushesOn(name: NodeJS.Platform): Promise<number> {
-  fdatasync.mockClear();
+  const fdatasync = vi.spyOn(fs, "fdatasync").mockClear();
+  syncBuiltinESMExports();
   Object.defineProperty(process, "platform", { value: name });
   const database = new SealedDatabase(join(dir, "data.mdb"), { mapBytes: GIB });
   for (const value of [1, 2]) await database.commit([{ key: Buffer.of(1), value: Uint8Array.of(value) }]);
