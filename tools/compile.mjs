@@ -67,7 +67,7 @@ const LIBRARIES = {
   "crypto/dist/merged-noble": ["@noble/curves"],
   "system/dist/merged-jsonc": ["jsonc-parser"],
   "gateway/dist/merged-prometheus": ["prom-client"],
-  "node/dist/merged-pino": ["pino", "sonic-boom"],
+  "node/dist/merged-pino": ["pino"],
   "gateway/dist/merged-x509": ["reflect-metadata", "@peculiar/x509"],
 };
 

@@ -1,12 +1,14 @@
+import { Utf8Stream } from "node:fs";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { HostLog } from "@destiny/system/host-log";
 import { type Logger, pino, stdTimeFunctions } from "pino";
-import sonicBoom from "sonic-boom";
 import type { LogLevel } from "../configuration/replica-settings.ts";
 
 /** Bytes of log lines that may wait for a slow reader; further lines are dropped. */
 const WAITING_BYTES_MAX = 1_048_576;
 const STANDARD_ERROR = 2;
+/** The pause after an error of writing. */
+const RETRY_MILLIS = 250;
 
 /** Where log lines go. */
 export interface LogOptions {
@@ -36,13 +38,11 @@ export function openLog(options: LogOptions): Log {
   // Node makes a pipe non-blocking when its stream is first accessed. A write to a blocking pipe would occupy
   // a thread until the reader reads.
   if (options.output === undefined) void process.stderr;
-  const output = new sonicBoom.SonicBoom({
-    dest: options.output ?? STANDARD_ERROR,
-    sync: false,
+  const { output: to = STANDARD_ERROR } = options;
+  const output = new Utf8Stream({
+    ...(typeof to === "string" ? { dest: to } : { fd: to }),
     maxLength: WAITING_BYTES_MAX,
   });
-  // Write errors are ignored: the replica must keep running when the reader of its log exits.
-  output.on("error", () => undefined);
   // Hide the stream's `flushSync` from pino, which calls it for a fatal line, because `flushSync` retries
   // forever.
   const stream = { write: (line: string) => void output.write(line) };
@@ -55,7 +55,41 @@ export function openLog(options: LogOptions): Log {
     },
     stream,
   );
+  resumeAfterErrors(output);
+  reportLostLines(output, logger);
   return { logger, flush: () => flush(output) };
+}
+
+/**
+ * The process must keep running while its log cannot be written. The stream keeps the lines, but tries again only
+ * when it accepts a write, and a full stream accepts only an empty one.
+ */
+function resumeAfterErrors(output: Utf8Stream): void {
+  let isWaiting = false;
+  const retry = (): void => {
+    isWaiting = false;
+    output.write("");
+  };
+  output.on("error", () => {
+    if (!isWaiting) setTimeout(retry, RETRY_MILLIS).unref();
+    isWaiting = true;
+  });
+}
+
+/** Logs the number of dropped lines in their place, at every level, as soon as there is room. */
+function reportLostLines(output: Utf8Stream, logger: Logger): void {
+  const reporter = logger.child({ part: "log" }, { level: "warn" });
+  let lost = 0;
+  output.on("drop", () => {
+    lost += 1;
+  });
+  output.on("write", () => {
+    const lines = lost;
+    if (lines === 0) return;
+    reporter.warn({ lines }, "lines of the log were lost, because it could not be written");
+    // If the report itself was dropped, the next write repeats it.
+    lost = lost === lines ? 0 : lines;
+  });
 }
 
 /** The log of one part of the replica. */
@@ -69,7 +103,7 @@ export function hostLog(log: Log, part: "host" | "service" = "host"): HostLog {
   return (level, event, fields) => logger[level](fields, event);
 }
 
-function flush(output: sonicBoom.SonicBoom): Promise<void> {
+function flush(output: Utf8Stream): Promise<void> {
   return new Promise((resolve) => {
     const late = setTimeout(resolve, FLUSH_MILLIS);
     const done = (): void => {
