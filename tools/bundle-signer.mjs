@@ -19,6 +19,7 @@ const ALLOWED = new Set([
   ...["read-text", "replace-file", "writing"].map((name) => `@destiny/system/files/${name}`),
   "@destiny/system/network/source",
   "@destiny/system/process/hangup",
+  "@destiny/system/threads/start-thread",
   ...[
     "buffer",
     "child_process",

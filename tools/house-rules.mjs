@@ -46,6 +46,15 @@ const rules = [
       ),
   },
   {
+    says: "this would run the preloads of NODE_OPTIONS again: use start-thread.ts or start-node.ts of system",
+    files:
+      /^(packages|lab)\/(?!testkit\/|system\/src\/\w+\/start-(thread|node)\.ts)[^/]+\/src\/.*(?<!\.test)\.ts$/,
+    line: (text) =>
+      /\bnew (\w+\.)?Worker\(|(?<![\w.])fork\((?!\w+: )|(spawn|exec)\w*\)?\((process\.execPath|"node")|^\s*process\.execPath,$/.test(
+        withoutComment(text),
+      ),
+  },
+  {
     says: "this import would slow every start: use system/network/http.ts",
     files: /^(packages|lab)\/(?!testkit\/)[^/]+\/src\/.*(?<!\.test)\.ts$/,
     line: (text) => /^import (?!type ).* from "node:http";/.test(text),

@@ -10,7 +10,6 @@ import { Load } from "../support/load/load.ts";
 import { pause, until } from "../support/until.ts";
 
 const POWER_CUT = new URL("../support/faults/power-cut.mjs", import.meta.url).href;
-const NODE_OPTIONS = `${process.env["NODE_OPTIONS"] ?? ""} --import=${POWER_CUT}`;
 const WRITTEN_SECTORS = ["all but the last", "all but the first", "all but a middle one"];
 
 const random = new Random(Number(process.env["DESTINY_TEST_SEED"] ?? 1));
@@ -21,9 +20,7 @@ afterEach(() => cluster.close());
 
 async function start(threads: number): Promise<void> {
   vi.stubEnv("DESTINY_THREADS", `${threads}`);
-  // Unlike the command line, this variable also reaches the threads.
-  vi.stubEnv("NODE_OPTIONS", NODE_OPTIONS);
-  cluster = await TestCluster.start({ replicas: 3 });
+  cluster = await TestCluster.start({ replicas: 3, runtimeOptions: ["--import", POWER_CUT] });
   ids = [...cluster.local.processes.keys()];
 }
 

@@ -7,12 +7,11 @@ import { until } from "../support/until.ts";
 const ENDING_THREAD = new URL("../support/faults/ending-thread.mjs", import.meta.url).href;
 
 test("a replica has the threads of its setting, and fails when one of them ends", async () => {
-  const cluster = await TestCluster.make({ replicas: 3 });
+  const cluster = await TestCluster.make({ replicas: 3, runtimeOptions: ["--import", ENDING_THREAD] });
   onTestFinished(() => cluster.close());
   const folder = cluster.local.replicaDirectory(0);
   const file = join(folder, "replica.json");
   writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), limits: { threads: 2 } }));
-  vi.stubEnv("NODE_OPTIONS", `--import=${ENDING_THREAD}`);
   vi.stubEnv("ENDING_THREAD", join(folder, "end"));
   await cluster.local.startReplica(0);
   await until("the log names the threads", () => cluster.log(0).includes('"threads":2'));

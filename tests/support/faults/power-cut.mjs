@@ -1,9 +1,11 @@
 // Loaded into a replica's threads with --import. When the file `power-cut` appears beside the folder `log`, the next write of
 // at least three sectors to the log is left as a power failure could leave it, and the writing thread stops. The file says which
 // sectors are written, and is then renamed to `power-cut.done`.
+
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
+import { passOn } from "./pass-on.mjs";
 
 const SECTOR_BYTES = 512;
 const WRITTEN = {
@@ -32,3 +34,4 @@ fs.writevSync = (fd, parts, offset) => {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
 };
 syncBuiltinESMExports();
+passOn(import.meta.url);

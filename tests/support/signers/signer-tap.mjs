@@ -1,7 +1,9 @@
 // Loaded into a signer's process with --import. Appends all that the signer reads from and writes to its host to `tap.log` in the working
 // folder, before the bytes leave. A line has the connection, the direction and the bytes in base64.
+
 import { appendFileSync } from "node:fs";
 import { TLSSocket } from "node:tls";
+import { passOn } from "../faults/pass-on.mjs";
 
 const SIGNER_PORT = 7400;
 const names = new WeakMap();
@@ -22,3 +24,4 @@ TLSSocket.prototype.write = function (bytes, ...rest) {
   record(this, "out", bytes);
   return write.call(this, bytes, ...rest);
 };
+passOn(import.meta.url);

@@ -1,6 +1,7 @@
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
+import { forkNode } from "@destiny/system/process/start-node";
 import type { Finding } from "../run/run.ts";
 import { Tally } from "../run/tally.ts";
 import { type NamedSubject, playSeed, type SeedResult, type Subject } from "./subject.ts";
@@ -108,7 +109,7 @@ function launch(env: CampaignOptions["env"]): ChildProcess {
   // The extension is ".ts" if this process runs the sources, as `npm run mutants` does.
   const extension = extname(import.meta.url);
   const entry = fileURLToPath(new URL(`./worker-main${extension}`, import.meta.url));
-  return fork(entry, [], {
+  return forkNode(entry, [], {
     env: { ...process.env, ...env },
     serialization: "advanced",
     stdio: ["ignore", "ignore", "inherit", "ipc"],

@@ -1,6 +1,6 @@
-import { fork } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
+import { forkNode } from "@destiny/system/process/start-node";
 import { openProbeMesh, type ProbeCertificates, probeCertificates } from "./probe-mesh.ts";
 import { cpuMicrosEach } from "./timing.ts";
 
@@ -20,7 +20,7 @@ export async function echoMicros(bytes: number, delayMillis: number, count: numb
   let onFrame: () => void = () => undefined;
   const { mesh, linked } = await openProbeMesh({ self: 0, certificates, onFrame: () => onFrame() });
   const entry = fileURLToPath(new URL("./echo-main.js", import.meta.url));
-  const child = fork(entry, [], {
+  const child = forkNode(entry, [], {
     serialization: "advanced",
     stdio: ["ignore", "ignore", "inherit", "ipc"],
   });

@@ -1,4 +1,4 @@
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { clientSeeds, seedsAt } from "@destiny/cli/client/client-seeds";
@@ -6,6 +6,7 @@ import { Failure } from "@destiny/cli/output/failure";
 import type { LocalWan } from "@destiny/cli/wan/local-wan";
 import { type ClusterDescription, clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { toHex } from "@destiny/core/wire/hex";
+import { forkNode } from "@destiny/system/process/start-node";
 import type { FromGenerator, GeneratorPlan, LoadSample, ToGenerator } from "./protocol.ts";
 
 /** Describes a load: how many clients send which commands. */
@@ -195,7 +196,7 @@ function blockOf<T>(list: readonly T[], index: number, blocks: number): T[] {
 function launch(runtimeOptions: readonly string[] | undefined): ChildProcess {
   const entry = fileURLToPath(new URL("./generator-main.js", import.meta.url));
   const stdio = ["ignore", "ignore", "inherit", "ipc"] as const;
-  return fork(entry, [], {
+  return forkNode(entry, [], {
     execArgv: [...(runtimeOptions ?? [])],
     serialization: "advanced",
     stdio: [...stdio],

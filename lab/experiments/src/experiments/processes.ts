@@ -1,4 +1,5 @@
-import { type ChildProcess, fork } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
+import { forkNode } from "@destiny/system/process/start-node";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
 import { continues } from "../run/steps.ts";
@@ -111,7 +112,7 @@ export class Processes {
   }
 
   #launch(): ChildProcess {
-    const worker = fork(this.#entry, [], {
+    const worker = forkNode(this.#entry, [], {
       execArgv: [...process.execArgv, ...RUNTIME_OPTIONS],
       serialization: "advanced",
       stdio: ["ignore", "ignore", "inherit", "ipc"],

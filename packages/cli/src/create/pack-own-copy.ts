@@ -1,9 +1,8 @@
-import { execFile } from "node:child_process";
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
+import { runNode } from "@destiny/system/process/start-node";
 import { createSync } from "tar";
 import { UsageError } from "../output/failure.ts";
 
@@ -22,7 +21,7 @@ export async function packOwnCopy(file: string, signal: AbortSignal): Promise<vo
     if (existsSync(ASSEMBLER)) {
       if (!existsSync(join(ROOT, "packages/destiny/dist/browser.js")))
         throw new UsageError(`the checkout is not completely built: run npm run build in ${ROOT}`);
-      await promisify(execFile)(process.execPath, [ASSEMBLER, join(stage, "lib")], { cwd: stage, signal });
+      await runNode([ASSEMBLER, join(stage, "lib")], { cwd: stage, signal });
     }
     const paths = readdirSync(stage, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile() && !entry.name.startsWith("."))

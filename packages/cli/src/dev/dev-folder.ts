@@ -1,8 +1,6 @@
-import { execFile } from "node:child_process";
 import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { promisify } from "node:util";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { USER_SIZES } from "@destiny/core/wire/clients/user-id";
@@ -21,6 +19,7 @@ import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { readText } from "@destiny/system/files/read-text";
 import { editText } from "@destiny/system/files/saved-text";
+import { runNode } from "@destiny/system/process/start-node";
 import { UsageError } from "../output/failure.ts";
 import { askRoles, type DevOffer, issuerOf, SESSION_MILLIS } from "./dev-routes.ts";
 import { FIRST_USER } from "./made-up-users.ts";
@@ -95,8 +94,7 @@ export class DevFolder {
   /** Has the running cluster admit the keys and the issuers that were made after its founding. */
   async admitNewKeys(signal: AbortSignal): Promise<void> {
     const { genesis } = new LocalCluster(this.cluster);
-    const run = (...args: string[]) =>
-      promisify(execFile)(process.execPath, [MAIN, ...args, "--dir", this.cluster], { signal });
+    const run = (...args: string[]) => runNode([MAIN, ...args, "--dir", this.cluster], { signal });
     if (this.names.some((name) => genesis.admission.names?.[readClientId(this.keyOf(name))] !== name))
       await run("clients", "add", this.#list, "--named");
     const issuers = this.#issuerFiles();

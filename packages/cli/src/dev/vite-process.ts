@@ -1,7 +1,7 @@
-import { fork } from "node:child_process";
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { resolve } from "node:path";
+import { forkNode } from "@destiny/system/process/start-node";
 import { Failure, UsageError } from "../output/failure.ts";
 import type { DevOffer } from "./dev-routes.ts";
 
@@ -17,7 +17,7 @@ export interface ViteProcess {
 /** Starts the Vite of the project in the working directory, and resolves when it listens. */
 export async function startVite(port: number | undefined, signal: AbortSignal): Promise<ViteProcess> {
   const args = [findPackage("vite"), String(port ?? "")];
-  const child = fork(new URL("./vite-main.js", import.meta.url), args, {
+  const child = forkNode(new URL("./vite-main.js", import.meta.url), args, {
     stdio: ["ignore", 1, 2, "ipc"],
     execArgv: [],
   });

@@ -5,6 +5,7 @@ import { closeSync, openSync } from "node:fs";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
+import { spawnNode } from "@destiny/system/process/start-node";
 import type { Lock } from "destiny";
 import { Failure } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
@@ -40,16 +41,16 @@ export async function runLocked(
   for (const signal of [interruption(), lock.signal]) signal.throwIfAborted();
   const mark = randomUUID();
   const main = fileURLToPath(new URL("./watchdog-main.js", import.meta.url));
-  const watchdog = spawn(process.execPath, [main, mark], {
+  const watchdog = spawnNode([main, mark], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],
   });
-  watchdog.stdin.on("error", () => undefined);
+  watchdog.stdin?.on("error", () => undefined);
   await once(watchdog, "spawn");
   // The watchdog leaves a lost lock to this process for the last grace period.
   const inform = (pid = 0): void => {
     const killAt = Number(process.hrtime.bigint() / 1_000_000n) + lock.remainingMillis;
-    if (!lock.signal.aborted) watchdog.stdin.write(`${pid} ${killAt}\n`);
+    if (!lock.signal.aborted) watchdog.stdin?.write(`${pid} ${killAt}\n`);
   };
   // This process may be stopped as soon as the command runs. The watchdog then finds the command by its mark.
   inform();
@@ -66,7 +67,7 @@ export async function runLocked(
   } finally {
     clearInterval(informing);
     // If an error has left the command running, the end of its input makes the watchdog kill the tree.
-    if (child.exitCode === null && child.signalCode === null) watchdog.stdin.end();
+    if (child.exitCode === null && child.signalCode === null) watchdog.stdin?.end();
     else watchdog.kill("SIGKILL");
     watchdog.unref();
   }

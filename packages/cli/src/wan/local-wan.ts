@@ -1,9 +1,10 @@
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Call, Route } from "@destiny/node/network/relay-protocol";
 import { ClusterMachines } from "@destiny/operator/local/cluster-machines";
 import type { Placement } from "@destiny/operator/local/placement";
+import { startThread } from "@destiny/system/threads/start-thread";
 
 /**
  * A wide-area network between the processes of a cluster on this machine. A relay in a thread of its own
@@ -27,7 +28,7 @@ export class LocalWan {
   /** Starts the relay for the cluster in this folder, without writing to the folder. */
   static async open(placement: Placement, directory: string): Promise<LocalWan> {
     const machines = new ClusterMachines(directory);
-    const relay = new Worker(new URL("./relay-main.js", import.meta.url));
+    const relay = startThread(new URL("./relay-main.js", import.meta.url));
     const [port] = (await once(relay, "message")) as [number];
     relay.unref();
     return new LocalWan(placement, machines, relay, port);

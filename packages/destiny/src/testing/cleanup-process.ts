@@ -1,7 +1,8 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import type { ReplicaProcess } from "@destiny/operator/local/replica-process";
+import { spawnNode } from "@destiny/system/process/start-node";
 
 /** This project's tests import this module as TypeScript, which a child process cannot run. */
 const CLEANUP = new URL(
@@ -17,7 +18,7 @@ export class CleanupProcess {
 
   constructor(folder: string) {
     // The child leads a process group of its own, so that it outlives a signal to the test runner's group.
-    this.#cleanup = spawn(process.execPath, [fileURLToPath(CLEANUP), folder], {
+    this.#cleanup = spawnNode([fileURLToPath(CLEANUP), folder], {
       stdio: ["pipe", "ignore", "ignore"],
       detached: true,
       env: { ...process.env, NODE_OPTIONS: "" },

@@ -1,6 +1,7 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { addonPath, hasAddon } from "@destiny/crypto/native-addon";
 import { DiskWait, diskWaits } from "@destiny/system/files/writing";
+import { startThread } from "@destiny/system/threads/start-thread";
 import type { Logger } from "pino";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 
@@ -45,10 +46,6 @@ export function watchDisk(
     tickMillis,
   };
   const resourceLimits = { codeRangeSizeMb: 16 };
-  watchdog = new Worker(new URL("./disk-watchdog.js", import.meta.url), {
-    workerData,
-    resourceLimits,
-    execArgv: [],
-  });
+  watchdog = startThread(new URL("./disk-watchdog.js", import.meta.url), { workerData, resourceLimits });
   watchdog.on("error", (err) => logger.warn({ err }, "the disk is no longer watched")).unref();
 }

@@ -1,4 +1,4 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { Service } from "@destiny/core/service/interface/service";
@@ -8,6 +8,7 @@ import { requestsOf } from "@destiny/core/wire/peers/batch";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { functionNameOf } from "@destiny/runtime/determinism/output/function-name";
 import { inScope } from "@destiny/runtime/program/command-scope";
+import { startThread } from "@destiny/system/threads/start-thread";
 import type { Logger } from "pino";
 import { tellParent } from "./parent-channel.ts";
 import { releaseStopSignals } from "./stop-requests.ts";
@@ -72,7 +73,7 @@ export class WatchedService {
       call: this.#sharedCallNumber,
       slot: this.#sharedSlot,
     };
-    this.#worker = new Worker(watchdogFile(), { workerData, execArgv: [] });
+    this.#worker = startThread(watchdogFile(), { workerData });
     this.#worker.on("error", (err) => logger.warn({ err }, "the service is no longer watched")).unref();
   }
 

@@ -2,7 +2,7 @@ import nodeCrypto from "node:crypto";
 import { writeSync } from "node:fs";
 import { url as inspectorUrl } from "node:inspector";
 import { syncBuiltinESMExports } from "node:module";
-import { Worker } from "node:worker_threads";
+import { startThread } from "@destiny/system/threads/start-thread";
 import { placeIn, RUNNING_CALL } from "./blame.ts";
 
 /** The data that the watchdog's thread is started with. */
@@ -93,5 +93,5 @@ function watchLoops(): void {
     writeSync(STANDARD_ERROR, `destiny: ${text}\n`);
   });
   const workerData: LoopWatch = { call: RUNNING_CALL, seconds: CALL_SECONDS_MAX, hook: HOOK_SYMBOL_KEY };
-  new Worker(new URL("./loop-watchdog.js", import.meta.url), { workerData, execArgv: [] }).unref();
+  startThread(new URL("./loop-watchdog.js", import.meta.url), { workerData }).unref();
 }

@@ -1,5 +1,4 @@
 import type { ChildProcess } from "node:child_process";
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -20,6 +19,7 @@ import { builtPathOf, withPredecessor } from "@destiny/runtime/program/version-f
 import { digestOfModules } from "@destiny/runtime/program/version-file/modules-digest";
 import { isVersionFile, readVersion } from "@destiny/runtime/program/version-file/version-file";
 import type { SavedCode } from "@destiny/runtime/upgrades/edits/edits-file";
+import { spawnNode } from "@destiny/system/process/start-node";
 
 /** How a trace has ended. `report` is JSON, or empty if the child was killed. */
 interface TraceEnd {
@@ -37,7 +37,7 @@ class TraceChild {
   readonly #ended: Promise<TraceEnd>;
 
   constructor(entry: string, packages: readonly string[], signal: AbortSignal) {
-    const child = spawn(process.execPath, traceArguments(entry, { mode: "prepare", args: packages }), {
+    const child = spawnNode(traceArguments(entry, { mode: "prepare", args: packages }), {
       stdio: ["ignore", "ignore", "pipe", "pipe", "ipc"],
       signal,
       killSignal: "SIGKILL",

@@ -1,4 +1,3 @@
-import { fork } from "node:child_process";
 import { once } from "node:events";
 import { resolve } from "node:path";
 import { text } from "node:stream/consumers";
@@ -17,6 +16,7 @@ import { entryPath, RUNTIME_OPTIONS } from "@destiny/node/process/launch";
 import { reportText } from "@destiny/runtime/determinism/output/service-report";
 import { sharesGlobals } from "@destiny/runtime/program/version-file/shared-globals";
 import { isVersionFile, readVersion } from "@destiny/runtime/program/version-file/version-file";
+import { forkNode } from "@destiny/system/process/start-node";
 import { formatReport } from "./service-reports.ts";
 
 /**
@@ -93,7 +93,7 @@ async function askProgram(
 ): Promise<DescribedProgram> {
   const path = resolve(file);
   const input = founding === undefined ? [] : [`--${FOUNDING_ON_STDIN}`];
-  const child = fork(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags, ...input], {
+  const child = forkNode(entryPath(), ["--program", path, `--${DESCRIBE_SERVICE}`, ...flags, ...input], {
     stdio: [founding === undefined ? "ignore" : "pipe", "pipe", "pipe", "ipc"],
     execArgv: [...RUNTIME_OPTIONS, ...execArgv],
   });

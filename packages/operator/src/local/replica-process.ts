@@ -1,4 +1,4 @@
-import { type ChildProcess, spawn } from "node:child_process";
+import type { ChildProcess } from "node:child_process";
 import { EventEmitter, once } from "node:events";
 import { appendFileSync, closeSync, openSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -9,6 +9,7 @@ import type { ParentMessage } from "@destiny/node/process/parent-channel";
 import { reportText, type ServiceReport } from "@destiny/runtime/determinism/output/service-report";
 import type { EditAnswer, EditQuestion } from "@destiny/runtime/upgrades/edits/edited-programs";
 import { renameDurably } from "@destiny/system/files/replace-file";
+import { spawnNode } from "@destiny/system/process/start-node";
 import { Countdown } from "@destiny/system/time/running-time";
 import { lastLineOf, PROGRAM_PRINTED } from "./last-line.ts";
 
@@ -256,7 +257,7 @@ function launch(options: ReplicaProcessOptions, logPath: string): ChildProcess {
     if (options.isDevelopment === true) args.push("--development");
     if (options.editsFile !== undefined) args.push("--edits", options.editsFile);
     if (options.wanRelayPort !== undefined) args.push("--wan-relay", String(options.wanRelayPort));
-    const child = spawn(process.execPath, args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
+    const child = spawnNode(args, { stdio: ["pipe", "pipe", log, "ipc"], detached: true });
     child.stdin?.on("error", () => undefined); // `exited` reports the exit of the child.
     return child;
   } finally {

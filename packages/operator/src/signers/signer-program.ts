@@ -1,4 +1,3 @@
-import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { constants } from "node:os";
@@ -6,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { STOP_SIGNALS } from "@destiny/node/process/stop-requests";
 import type { SignerCard } from "@destiny/signer/card";
+import { spawnNode } from "@destiny/system/process/start-node";
 
 /** The signer's programs, relative to the folder of all packages. Only the second one has BLS. */
 const PROGRAMS: Readonly<Record<SignerCard["scheme"], string>> = {
@@ -36,7 +36,7 @@ export async function runSignerProgram(
   if (!existsSync(program))
     throw new ConfigurationError(`${program} is missing: run npm run build, or install Destiny again`);
   const preload = `--import=data:text/javascript,${END_WITH_PARENT}`;
-  const child = spawn(process.execPath, [preload, program, ...args], { stdio: ["pipe", output, "inherit"] });
+  const child = spawnNode([preload, program, ...args], { stdio: ["pipe", output, "inherit"] });
   const forward = (signal: NodeJS.Signals): void => void child.kill(signal);
   for (const name of STOP_SIGNALS) process.on(name, forward);
   // Ignore SIGUSR1. Without a listener, that signal opens Node's debugger to every user of the machine, and

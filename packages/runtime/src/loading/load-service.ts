@@ -1,10 +1,10 @@
-import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
+import { spawnNodeSync } from "@destiny/system/process/start-node";
 import { isDefinition } from "../program/program.ts";
 import { builtPathOf, readBuilt } from "../program/version-file/built-versions.ts";
 import type { ProgramModule } from "../program/version-file/program-module.ts";
@@ -131,7 +131,7 @@ function placeOf(error: unknown, path: string): string {
   const [, ownFile] = firstFrameOf(new Error("the place of this function"));
   if (frame !== undefined && file !== ownFile) return ` (${formatFileAndLine(frame)})`;
   // A syntax error has no stack frame in the user's file, but `node --check` prints the line.
-  const { stderr } = spawnSync(process.execPath, ["--check", path], { encoding: "utf8" });
+  const { stderr } = spawnNodeSync(["--check", path]);
   const line = /^\S+:\d+$/m.exec(stderr)?.[0];
   return line === undefined ? "" : ` (${formatFileAndLine(line)})`;
 }

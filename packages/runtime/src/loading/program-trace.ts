@@ -1,8 +1,8 @@
-import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { resolve, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { spawnNodeSync } from "@destiny/system/process/start-node";
 import { withPredecessor } from "../program/version-file/built-versions.ts";
 import type { OutlinedModule } from "../program/version-file/outline.ts";
 import type { ProgramModule, TracedModule } from "../program/version-file/program-module.ts";
@@ -50,10 +50,9 @@ export interface TraceOptions {
 export function traceProgram(file: string, options: TraceOptions = {}): ProgramModule[] {
   const path = resolve(file);
   if (isVersionFile(path)) return [...readVersion(path).modules];
-  const { output, error, status } = spawnSync(process.execPath, traceArguments(path, options), {
+  const { output, error, status } = spawnNodeSync(traceArguments(path, options), {
     input: JSON.stringify(options.guide),
     stdio: [options.guide ? "pipe" : "ignore", "ignore", "pipe", "pipe"],
-    encoding: "utf8",
     maxBuffer: OUTPUT_BYTES_MAX,
     timeout: LOAD_MILLIS_MAX,
     killSignal: "SIGKILL",

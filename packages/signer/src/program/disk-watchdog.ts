@@ -1,6 +1,6 @@
 import type { write as writeToFile } from "node:fs";
-import { Worker } from "node:worker_threads";
 import { DiskWait, diskWaits } from "@destiny/system/files/writing";
+import { startThread } from "@destiny/system/threads/start-thread";
 import { log } from "./serve.ts";
 
 /** Longer than a host waits for an answer, and shorter than a service manager waits after SIGTERM. */
@@ -31,9 +31,8 @@ export function watchDisk(directory: string, hangingMillis: number = HANGING_MIL
   };
   // The thread's code is part of the signer's one file.
   const code = `import { write } from "node:fs"; import { workerData } from "node:worker_threads"; (${watch})(workerData, write);`;
-  new Worker(new URL(`data:text/javascript,${encodeURIComponent(code)}`), {
+  startThread(new URL(`data:text/javascript,${encodeURIComponent(code)}`), {
     workerData,
-    execArgv: [],
     resourceLimits: { codeRangeSizeMb: 16 },
   })
     .on("error", (error) => log(`the disk is no longer watched: ${error}`))

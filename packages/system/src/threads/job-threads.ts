@@ -1,7 +1,8 @@
-import { Worker } from "node:worker_threads";
+import type { Worker } from "node:worker_threads";
 import { present } from "@destiny/core/kernel/invariant";
 import { errorText } from "@destiny/core/kernel/thrown";
 import type { MaybePromise } from "../time/maybe-promise.ts";
+import { startThread } from "./start-thread.ts";
 
 /**
  * A synchronous function over plain values, typed arrays, shared buffers and file descriptors. Between
@@ -82,7 +83,7 @@ export class JobThreads {
   }
 
   #start({ entry, failed }: JobThreadsOptions): void {
-    const worker = new Worker(entry, { execArgv: [] });
+    const worker = startThread(entry);
     const pending: PendingJob[] = [];
     const onEnd = (cause: unknown): void => {
       if (this.#endReason !== undefined) return;

@@ -1,5 +1,5 @@
-import { spawnSync } from "node:child_process";
 import { addonBuilder, hasAddon } from "@destiny/crypto/native-addon";
+import { spawnNodeSync } from "@destiny/system/process/start-node";
 import { Command } from "commander";
 import { Failure } from "../../output/failure.ts";
 import { note, printLine } from "../../output/print.ts";
@@ -22,9 +22,7 @@ export function buildNativeCommand(): Command {
 function buildNative(): void {
   if (hasAddon()) return printLine("the native code works on this machine already");
   note("compiling, which takes up to a minute");
-  const { status, stdout } = spawnSync(process.execPath, [addonBuilder(), "--required"], {
-    encoding: "utf8",
-  });
+  const { status, stdout } = spawnNodeSync([addonBuilder(), "--required"]);
   if (status !== 0) throw new Failure(stdout.trim());
   printLine("the native code is built: restart the replicas of this machine");
 }
