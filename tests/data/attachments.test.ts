@@ -1,5 +1,14 @@
 import { randomBytes } from "node:crypto";
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { describeContent, type ObjectName } from "@destiny/client/attachments/object";
 import type { TicketKey } from "@destiny/client/attachments/transfer-messages";
@@ -195,11 +204,31 @@ test("a new member fetches the attachments, but not the erased one", async () =>
   expect(filesAt(2).lists(nameOf(contact).id)).toBe(false);
 });
 
+test("after the loss of an attachment, an export fails, and neither deletes nor replaces a whole one", async () => {
+  const folder = beside("daily");
+  mkdirSync(folder);
+  const whole = join(folder, "1.export");
+  copyFileSync(beside("backup"), whole);
+  const bytes = readFileSync(fileAt(0, document));
+  for (const id of ALL) rmSync(fileAt(id, document));
+  const exportTo = (...args: string[]) =>
+    destiny("export", "--dir", cluster.local.directory, "--out", ...args);
+
+  for (const ran of [await exportTo(join(folder, "2.export"), "--keep", "1"), await exportTo(whole)])
+    expect(ran).toMatchObject({ code: 1, stderr: expect.stringContaining("it lacks 1 lost attachment") });
+
+  expect(readdirSync(folder).sort()).toEqual(["1.export", "1.export.incomplete", "2.export.incomplete"]);
+  expect(readFileSync(whole).includes(CONTENT)).toBe(true);
+  for (const id of ALL) writeFileSync(fileAt(id, document), bytes);
+  rmSync(folder, { recursive: true });
+});
+
 test("the export of a stopped replica has its attachments, and says which it lacks", async () => {
   await cluster.local.stop();
   damage(fileAt(0, document));
   const stopped = ["--config", cluster.local.replicaDirectory(0), "--program", PROGRAM];
-  const { stderr } = await destiny("export", ...stopped, "--out", beside("rescue"));
+  const { code, stderr } = await destiny("export", ...stopped, "--out", beside("rescue"));
+  expect(code).toBe(1);
   expect(stderr).toMatch(
     new RegExp(`lacks the attachment ${document.attachment}: its file in .* is damaged`),
   );

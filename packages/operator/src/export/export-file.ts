@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { closeSync, createReadStream, openSync, readSync, rmSync, statSync } from "node:fs";
+import { closeSync, createReadStream, existsSync, openSync, readSync, rmSync, statSync } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import type { ObjectName } from "@destiny/client/attachments/object";
@@ -25,6 +25,23 @@ const WRITE_BYTES = 1_048_576;
 
 /** An export does not fit on its disk. */
 export class NoRoomError extends ConfigurationError {}
+
+/** What the name of an incomplete export gets, so that the file takes the place of no whole one. */
+export const INCOMPLETE_ENDING = ".incomplete";
+
+/** An export is written and valid, but lacks attachments that the cluster has lost. */
+export class IncompleteExportError extends Error {
+  readonly path: string;
+  readonly facts: ExportFacts;
+
+  constructor(path: string, facts: ExportFacts, lost: number) {
+    super(
+      `${path} is incomplete: it lacks ${lost} lost attachment${lost === 1 ? "" : "s"}. Keep the earlier exports, which may have the bytes`,
+    );
+    this.path = path;
+    this.facts = facts;
+  }
+}
 
 /** The name that a temporary file of {@link saveExport} was to get; undefined for any other file. */
 export function targetOfDraft(name: string): string | undefined {
@@ -97,14 +114,21 @@ export function checkTarget(path: string): void {
     );
 }
 
-interface SaveOptions extends ReadOptions {
+/** Where an incomplete export goes. */
+export interface IncompleteTarget {
+  /** By default the name of a whole export, with {@link INCOMPLETE_ENDING} if that name is taken. */
+  readonly incompleteOut?: string | undefined;
+}
+
+interface SaveOptions extends ReadOptions, IncompleteTarget {
   readonly versions: VersionSupply;
   readonly attachments: AttachmentSupply;
 }
 
 /**
  * Verifies an export while writing it under a temporary name, which only its owner can read. The file gets
- * its name when it is complete and durable. After a failure the temporary file is deleted.
+ * its name when it is written and durable. After a failure the temporary file is deleted. If attachments are
+ * lost, the function keeps the file and throws {@link IncompleteExportError}.
  */
 export async function saveExport(
   path: string,
@@ -124,11 +148,13 @@ export async function saveExport(
     const state = await readExport(writtenThrough(chunks, file, path), { ...options, onAttachmentsDue });
     // Version files count only if they come from `options.versions`, which trusts no single replica.
     if (state.hasVersions) throw new ExportError("it has version files, which no replica sends");
-    const facts = await appendAfterState(state, names, options, { file, path });
+    const { facts, lost } = await appendAfterState(state, names, options, { file, path });
+    const target = lost === 0 ? path : incompleteNameOf(path, options);
     await withWriteAdvice(
       path,
-      syncFile(file, "all").then(() => renameDurably(draft, path, file.fd)),
+      syncFile(file, "all").then(() => renameDurably(draft, target, file.fd)),
     );
+    if (lost > 0) throw new IncompleteExportError(target, facts, lost);
     return facts;
   } finally {
     await file.close();
@@ -137,15 +163,21 @@ export async function saveExport(
   }
 }
 
+function incompleteNameOf(path: string, { incompleteOut }: IncompleteTarget): string {
+  const name = incompleteOut ?? (existsSync(path) ? path + INCOMPLETE_ENDING : path);
+  checkTarget(name);
+  return name;
+}
+
 /** Appends the attachments and the version files, and names the resulting format in the first line. */
 async function appendAfterState(
   state: ExportFacts,
   names: readonly ObjectName[],
   options: SaveOptions,
   { file, path }: { readonly file: FileHandle; readonly path: string },
-): Promise<ExportFacts> {
+): Promise<{ facts: ExportFacts; lost: number }> {
   const texts = await collectVersions(state, options.versions);
-  if (texts.size + names.length === 0) return state;
+  if (texts.size + names.length === 0) return { facts: state, lost: 0 };
   const total = sectionBytesOf(names);
   const end = {
     length: state.bytes,
@@ -159,14 +191,14 @@ async function appendAfterState(
       return withWriteAdvice(path, file.truncate(length));
     },
   };
-  const attachments =
-    names.length === 0 ? undefined : await writeAttachments(names, options.attachments, end);
+  const { attachments, lost = 0 } =
+    names.length === 0 ? {} : await writeAttachments(names, options.attachments, end);
   await end.append(encodeVersions(texts));
   await withWriteAdvice(
     path,
     writeAllAt(file, attachments ? MAGIC_WITH_ATTACHMENTS : MAGIC_WITH_VERSIONS, 0),
   );
-  return { ...state, hasVersions: true, attachments, bytes: end.length };
+  return { facts: { ...state, hasVersions: true, attachments, bytes: end.length }, lost };
 }
 
 /**

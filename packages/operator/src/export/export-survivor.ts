@@ -41,7 +41,7 @@ interface ExportContent {
 
 /**
  * Writes a verified export of the state in a stopped replica's folder, and leaves the folder unchanged.
- * Throws `ConfigurationError`.
+ * Throws `ConfigurationError`, and `IncompleteExportError` if the folder lacks attachments.
  */
 export function exportSurvivor(
   configuration: ReplicaConfiguration,

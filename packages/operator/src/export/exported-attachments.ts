@@ -40,6 +40,9 @@ export interface AttachmentSupply {
 /** The message says why, as a clause. */
 export class AbsentAttachment extends Error {}
 
+/** The cluster has given up the attachment on purpose since the exported state, so the export needs it no more. */
+export class EndedAttachment extends AbsentAttachment {}
+
 /** The end of an export that is being written. */
 interface ExportEnd {
   readonly length: number;
@@ -52,13 +55,14 @@ export function sectionBytesOf(names: readonly ObjectName[]): number {
   return names.reduce((sum, { size }) => sum + 1 + objectBytes(size), 0);
 }
 
-/** Appends these attachments. */
+/** Appends these attachments. `lost` counts the absent ones that the cluster should still have. */
 export async function writeAttachments(
   names: readonly ObjectName[],
   supply: AttachmentSupply,
   out: ExportEnd,
-): Promise<ExportedAttachments> {
+): Promise<{ attachments: ExportedAttachments; lost: number }> {
   const found = { count: 0, bytes: 0, absent: 0 };
+  let lost = 0;
   const begin = (name: ObjectName) => {
     const pieces = supply.piecesOf(name);
     const head = pieces.next();
@@ -79,11 +83,12 @@ export async function writeAttachments(
       await out.truncate(start);
       await out.append(Uint8Array.of(ABSENT));
       found.absent += 1;
+      lost += Number(!(error instanceof EndedAttachment));
       if (found.absent <= NAMED_ABSENT_MAX)
         supply.log?.(`warning: the export lacks the attachment ${toHex(next.name.id)}: ${error.message}`);
     }
   }
-  return found;
+  return { attachments: found, lost };
 }
 
 /** Reads and verifies these attachments. `take` waits for the next bytes. Throws {@link ExportError}. */

@@ -2,7 +2,7 @@ import { TransferError, type TransferFault } from "@destiny/client/attachments/t
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { toDigest } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
-import { AbsentAttachment } from "./exported-attachments.ts";
+import { AbsentAttachment, writeAttachments } from "./exported-attachments.ts";
 import { AttachmentFetcher, UnreachedAttachment } from "./fetch-attachments.ts";
 
 /** Each of three replicas gives the next piece, and then fails as listed. */
@@ -40,4 +40,19 @@ test("an export does without an attachment that is erased meanwhile, or that n â
 test("one replica's denial keeps no attachment out of an export", async () => {
   await expect(fetched("unknown", "silent", "silent")).rejects.toThrow(UnreachedAttachment);
   await expect(fetched("unknown", "lags", "silent")).rejects.toThrow(UnreachedAttachment);
+});
+
+test.each([
+  ["unknown", 0],
+  ["missing", 1],
+] as const)("an attachment that is %s at two replicas counts as %i lost", async (fault, lost) => {
+  async function* piecesOf(): AsyncGenerator<Uint8Array> {
+    yield Uint8Array.from(await fetched(fault, "silent", fault));
+  }
+  const out = { length: 0, append: async () => undefined, truncate: async () => undefined };
+  const names = [{ id: toDigest(new Uint8Array(32)), size: 1 }];
+  expect(await writeAttachments(names, { piecesOf }, out)).toMatchObject({
+    attachments: { absent: 1 },
+    lost,
+  });
 });

@@ -7,7 +7,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { toHex } from "@destiny/core/wire/hex";
 import { ExportError } from "@destiny/node/host/export/format";
-import { AbsentAttachment } from "./exported-attachments.ts";
+import { AbsentAttachment, EndedAttachment } from "./exported-attachments.ts";
 
 const ROUND_PAUSE_MILLIS = 1_000;
 
@@ -51,7 +51,7 @@ export class AttachmentFetcher {
       failures = yield* this.#round(name, place, rate);
       if (failures === null) return;
       if (count("unknown") >= faults.oneCorrect)
-        throw new AbsentAttachment("it was erased or has expired while the export ran");
+        throw new EndedAttachment("it was erased or has expired while the export ran");
       if (count("missing") === faults.n) break;
     }
     const reasons = failures.map(({ message }) => message).join("; ");

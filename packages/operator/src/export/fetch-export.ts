@@ -14,7 +14,7 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { ExportError } from "@destiny/node/host/export/format";
 import { fetchVersion } from "../changes/fetch-version.ts";
 import { download, type MinimumSpeed, SourceError } from "./download.ts";
-import { checkTarget, saveExport } from "./export-file.ts";
+import { checkTarget, type IncompleteTarget, saveExport } from "./export-file.ts";
 import type { ExportFacts, OnProgress } from "./export-reader.ts";
 import { AttachmentFetcher, UnreachedAttachment } from "./fetch-attachments.ts";
 import type { ExportHead } from "./header-check.ts";
@@ -33,7 +33,7 @@ const MINIMUM_SPEED_BY_ROUND: readonly MinimumSpeed[] = [
 ];
 
 /** How a running cluster is exported. */
-export interface FetchExportOptions {
+export interface FetchExportOptions extends IncompleteTarget {
   readonly cluster: ClusterDescription;
   /** The client that requests the checkpoint. */
   readonly client: Pick<Client, "submit"> & Partial<Pick<Client, "reader">>;
@@ -53,7 +53,7 @@ export interface FetchExportOptions {
 /**
  * Writes a verified export of a running cluster, which holds everything that was acknowledged before the
  * call. Throws {@link ExportError} if no replica gives one, `ConfigurationError` if the file cannot be
- * written, and the client's errors.
+ * written, `IncompleteExportError` if the cluster has lost attachments, and the client's errors.
  *
  * The function first requests a checkpoint. The export must include the slot of that request.
  * Then `download` asks one replica, whose `ExportServer` waits
@@ -163,6 +163,7 @@ class ExportFetcher {
     });
     return saveExport(out, chunks, {
       cluster,
+      incompleteOut: this.#options.incompleteOut,
       onProgress,
       versions,
       attachments: { log, piecesOf: (name) => fetcher.piecesOf(name) },

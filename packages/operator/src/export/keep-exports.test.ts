@@ -36,3 +36,33 @@ test.each([
   expect(isSaved).toBe(left.endsWith("5"));
   expect(readdirSync(folder).sort()).toEqual([...left.split(" ").map((day) => `${day}.export`), ...OTHERS]);
 });
+
+// A name that ends with ! stands for an incomplete export. The new export is number 9, and three are kept.
+test.each([
+  ["an incomplete export deletes nothing", 20, "1 2 3 4!", "1 2 3 4! 9!"],
+  ["incomplete exports make room first", 6, "1 2 3! 4! 5!", "1 2 4! 5! 9!"],
+  ["the newest whole export never makes room", 3, "1 2 3! 4!", "2 4! 9!"],
+  ["incomplete exports expire, and displace no whole one", 20, "1 2 3 4! 5! 6!", "2 3 5! 6! 9"],
+])("%s", async (_, disk, before, after) => {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-keep-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const namesOf = (list: string) =>
+    list.split(" ").map((each) => `${each[0]}.export${each.endsWith("!") ? ".incomplete" : ""}`);
+  for (const [time, name] of namesOf(before).entries()) {
+    writeFileSync(join(folder, name), FORMAT_NAME);
+    utimesSync(join(folder, name), time, time);
+  }
+  const out = join(folder, "9.export");
+  const freeBytes = (): number => (disk - readdirSync(folder).length) * FORMAT_NAME.length;
+  const isWhole = after.endsWith("9");
+  const outcome = await keepExports(
+    { out, count: 3, log: () => undefined, freeBytes },
+    async (incompleteOut) => {
+      writeFileSync(isWhole ? out : incompleteOut, FORMAT_NAME);
+      if (!isWhole) throw new Error("incomplete");
+      return "whole";
+    },
+  ).catch((error: Error) => error.message);
+  expect(outcome).toBe(isWhole ? "whole" : "incomplete");
+  expect(readdirSync(folder).sort()).toEqual(namesOf(after));
+});

@@ -1,6 +1,6 @@
-import { readdirSync, rmSync, statfsSync, statSync } from "node:fs";
+import { existsSync, readdirSync, rmSync, statfsSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
-import { looksLikeExport, NoRoomError, targetOfDraft } from "./export-file.ts";
+import { INCOMPLETE_ENDING, looksLikeExport, NoRoomError, targetOfDraft } from "./export-file.ts";
 
 /** The room that is made, in sizes of the last export: one for the next, and one for a replica on the disk. */
 const ROOM_IN_EXPORTS = 2;
@@ -15,44 +15,67 @@ export interface Keeping {
   readonly freeBytes?: (folder: string) => number;
 }
 
+interface Kept {
+  readonly path: string;
+  readonly size: number;
+  readonly isWhole: boolean;
+}
+
 /**
- * Runs `save`, which writes `out`, and keeps the newest exports. Older ones are deleted beforehand only for lack
- * of room, and the newest one never before its successor is complete.
+ * Runs `save`, which writes `out`, and keeps the newest exports. `save` gets the name for an incomplete export,
+ * and rejects if it has written one. Without a whole new export, older ones are deleted only for lack of room, and
+ * never the newest whole one or the newest of all.
  */
-export async function keepExports<T>(keeping: Keeping, save: () => Promise<T>): Promise<T> {
+export async function keepExports<T>(
+  keeping: Keeping,
+  save: (incompleteOut: string) => Promise<T>,
+): Promise<T> {
   const { out, count, log, freeBytes = freeBytesIn } = keeping;
   const folder = dirname(out);
   deleteAbandoned(out);
   const earlier = exportsBeside(out);
   const size = earlier[0]?.size ?? 0;
-  const deleteOldest = (): void => {
-    for (const { path } of earlier.splice(-1)) {
+  const spare = inOrderOfDeletion(earlier);
+  const deleteOne = (): void => {
+    for (const { path } of spare.splice(0, 1)) {
       rmSync(path);
       log(`${path} is deleted early, because the disk is nearly full`);
     }
   };
-  while (earlier.length > 1 && freeBytes(folder) < ROOM_IN_EXPORTS * size) deleteOldest();
+  while (spare.length > 0 && freeBytes(folder) < ROOM_IN_EXPORTS * size) deleteOne();
   if (freeBytes(folder) < size)
     throw new NoRoomError(
       `${folder} has no room for another export of ${size} bytes: make room, or move the last export elsewhere`,
     );
   const attempt = (): Promise<T> =>
-    save().catch((error: unknown) => {
-      if (!(error instanceof NoRoomError) || earlier.length <= 1) throw error;
-      deleteOldest();
+    save(out + INCOMPLETE_ENDING).catch((error: unknown) => {
+      if (!(error instanceof NoRoomError) || spare.length === 0) throw error;
+      deleteOne();
       return attempt();
     });
   const saved = await attempt();
-  const others = earlier.filter(({ path }) => basename(path) !== basename(out));
-  for (const { path } of others.slice(count - 1)) rmSync(path, { force: true });
+  const others = earlier.filter(({ path }) => basename(path) !== basename(out) && existsSync(path));
+  // An incomplete export expires as any other, but takes the place of no whole one.
+  const whole = others.filter(({ isWhole }) => isWhole);
+  const expired = [...whole.slice(count - 1), ...others.slice(count - 1).filter(({ isWhole }) => !isWhole)];
+  for (const { path } of expired) rmSync(path, { force: true });
   return saved;
 }
 
+/** Those that may make room: the incomplete ones first, and of each kind the oldest first. */
+function inOrderOfDeletion(exports: readonly Kept[]): Kept[] {
+  const newestWhole = exports.find(({ isWhole }) => isWhole);
+  const spare = exports.slice(1).filter((each) => each !== newestWhole);
+  return spare.reverse().sort((one, other) => Number(one.isWhole) - Number(other.isWhole));
+}
+
 /** The newest comes first. */
-function exportsBeside(out: string): { readonly path: string; readonly size: number }[] {
-  return filesBeside(out, (name) => (name.startsWith(".") ? undefined : name))
+function exportsBeside(out: string): Kept[] {
+  const isWhole = (name: string): boolean => !name.endsWith(INCOMPLETE_ENDING);
+  const targetOf = (name: string): string => (isWhole(name) ? name : basename(name, INCOMPLETE_ENDING));
+  return filesBeside(out, (name) => (name.startsWith(".") ? undefined : targetOf(name)))
     .filter(looksLikeExport)
-    .map((path) => ({ ...statSync(path), path }))
+    .map((path) => ({ ...statSync(path), path, isWhole: isWhole(path) }))
     .sort((one, other) => other.mtimeMs - one.mtimeMs);
 }
 

@@ -11,7 +11,11 @@ import { readServiceMemory, rememberedProgram } from "@destiny/node/configuratio
 import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
 import { readSubmitterKey, unlistedSubmitterError } from "@destiny/operator/changes/cluster-folder";
 import { readExportKey } from "@destiny/operator/export/administrator-key";
-import { checkTarget } from "@destiny/operator/export/export-file";
+import {
+  checkTarget,
+  IncompleteExportError,
+  type IncompleteTarget,
+} from "@destiny/operator/export/export-file";
 import type { ExportFacts } from "@destiny/operator/export/export-reader";
 import { exportSurvivor } from "@destiny/operator/export/export-survivor";
 import { fetchExport } from "@destiny/operator/export/fetch-export";
@@ -40,7 +44,10 @@ Examples:
 
 An export of a running cluster holds everything that was acknowledged before the command began, and the cluster's certificate.
 An export of a stopped replica holds all that this replica has executed, signed by that replica only; the folder stays unchanged. The file
-is not encrypted. destiny verify checks it, and destiny init --from makes a new cluster of it.`;
+is not encrypted. destiny verify checks it, and destiny init --from makes a new cluster of it.
+
+Exit status 1 if attachments are lost. The export is still written, but takes the place of no whole one: with --keep, or if the file
+exists, its name gets the ending .incomplete.`;
 
 interface ExportOptions extends ClientOptions {
   readonly out: string;
@@ -115,20 +122,34 @@ async function run(options: ExportOptions, command: Command): Promise<void> {
       "give either --config for a stopped replica, or --dir or --connect for a running cluster",
     );
   checkTarget(out);
-  const save = () =>
-    config === undefined ? exportCluster(options, findCluster(options)) : fromReplica(config, options);
-  const facts = await (keep === undefined ? save() : keepExports({ out, count: keep, log: note }, save));
-  if (json) return printJson({ file: out, ...factsOfExport(facts), bytes: facts.bytes });
-  printLine(`Exported ${inMegabytes(facts.bytes)} to ${out}:`);
+  const save = (incompleteOut?: string) =>
+    config === undefined
+      ? exportCluster({ ...options, incompleteOut }, findCluster(options))
+      : fromReplica(config, options);
+  try {
+    printFacts(
+      out,
+      await (keep === undefined ? save() : keepExports({ out, count: keep, log: note }, save)),
+      json,
+    );
+  } catch (error) {
+    if (error instanceof IncompleteExportError) printFacts(error.path, error.facts, json);
+    throw error;
+  }
+}
+
+function printFacts(file: string, facts: ExportFacts, json = false): void {
+  if (json) return printJson({ file, ...factsOfExport(facts), bytes: facts.bytes });
+  printLine(`Exported ${inMegabytes(facts.bytes)} to ${file}:`);
   printLine(formatPairs(rowsOfExport(facts)));
 }
 
 /** Writes an export of a running cluster to `options.out`. */
 export function exportCluster(
-  options: Omit<ExportOptions, "program">,
+  options: Omit<ExportOptions, "program"> & IncompleteTarget,
   cluster: ClusterDescription,
 ): Promise<ExportFacts> {
-  const { out, replica: first } = options;
+  const { out, incompleteOut, replica: first } = options;
   checkReplica("--replica", first, cluster.faults.n);
   const administrator = readExportKey(options.key ?? keyBeside(descriptionPath(options)));
   const millis = Math.ceil(options.deadline * 1_000);
@@ -147,9 +168,16 @@ export function exportCluster(
         log: told.log,
       });
       const signal = interruption();
-      return fetchExport({ cluster, client, administrator, out, first, signal, ...told }).finally(() =>
-        client.close(),
-      );
+      return fetchExport({
+        cluster,
+        client,
+        administrator,
+        out,
+        incompleteOut,
+        first,
+        signal,
+        ...told,
+      }).finally(() => client.close());
     };
     for (const seed of seeds) {
       const facts = await exportAs(seed).catch((error) => (isUnlisted(error) ? null : Promise.reject(error)));

@@ -1,6 +1,7 @@
 import { FileKeyring } from "@destiny/node/configuration/file-keyring";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
+import { IncompleteExportError } from "@destiny/operator/export/export-file";
 import type { CodeChoice } from "@destiny/operator/history/audited-service";
 import { type MirrorOptions, mirrorCluster } from "@destiny/operator/mirror/mirror-cluster";
 import { mirrorExport } from "@destiny/operator/mirror/mirror-export";
@@ -130,7 +131,12 @@ async function fromCluster(flags: Flags, options: CommonOptions): Promise<number
     from,
     metrics,
     once: once && { deadlineMillis: deadline * 1_000 },
-    fetchExport: (out, present) => exportCluster({ ...flags, out }, present),
+    fetchExport: (out, present) =>
+      exportCluster({ ...flags, out, incompleteOut: out }, present).catch((error: unknown) => {
+        // A mirror has no attachments.
+        if (!(error instanceof IncompleteExportError)) throw error;
+        return error.facts;
+      }),
   })
     .catch((error) => explainRefusal(error, flags))
     .finally(() => metrics?.close());
