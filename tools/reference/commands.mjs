@@ -12,7 +12,7 @@ export async function commandsPage() {
   ]);
   return [
     "# Commands",
-    "`destiny help COMMAND` prints the same text. A command ends with status 0 if it is done, 1 if it has failed, and 2 after wrong usage.",
+    "`destiny help COMMAND` prints the same text. A command ends with status 0 if it is done, 1 if it has failed, and 2 after wrong usage. A command whose output is incomplete has failed, unless its reader has closed the pipe.",
     table(["Command", "Does"], overview),
     ...commands.flatMap((command) => section(command, "destiny")),
   ];

@@ -1,4 +1,3 @@
-import { createWriteStream, fstatSync } from "node:fs";
 import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
 import type { Attachment } from "destiny";
@@ -30,16 +29,7 @@ async function download(json: string, options: ClientOptions & { readonly out: s
   const reference = (await jsonOf(json)) as Attachment;
   const { out } = options;
   await useConnection(options, async (db) => {
-    if (out === "-") return writeToOutput(db.download(reference));
+    if (out === "-") return pipeline(db.download(reference), invocation().stdout, { end: false });
     await withProgress((each) => unlessUnwritable(out, db.download(reference, each).save(out)));
   });
-}
-
-function writeToOutput(parts: AsyncIterable<Uint8Array>): Promise<void> {
-  const { stdout } = invocation();
-  if (stdout !== process.stdout || !fstatSync(process.stdout.fd).isFile())
-    return pipeline(parts, stdout, { end: false });
-  // `process.stdout` ignores that a full disk has taken only a part of a write.
-  const file = createWriteStream("", { fd: process.stdout.fd, autoClose: false });
-  return unlessUnwritable("the output", pipeline(parts, file));
 }

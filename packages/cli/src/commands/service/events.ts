@@ -38,8 +38,9 @@ function events(options: EventsOptions): Promise<void> {
     for await (const event of db.events(null, { after: options.after, signal: interruption() })) {
       await writeJson({ ...event, version: event.version });
       left -= 1;
-      if (left === 0) break;
+      if (left === 0) return;
     }
+    if (options.count !== undefined) interruption().throwIfAborted();
   }).catch((error: unknown) => {
     if (!hasCode(error, "UNKNOWN_OPERATION")) throw error;
     throw new UsageError("this cluster's events are not JSON. For the key-value store, use destiny watch");

@@ -52,10 +52,11 @@ function watch(key: string, options: WatchOptions, isImpatient: boolean): Promis
       ...(isImpatient && { timeoutMillis: Math.ceil(options.deadline * 1_000) }),
       onProgress: options.progress && ((cursor) => void writeProgress(cursor, options)),
     })) {
-      await (options.json ? writeJson(entryJson(change)) : writeChange(change));
+      await writeChange(change, options);
       left -= 1;
-      if (left === 0) break;
+      if (left === 0) return;
     }
+    if (options.count !== undefined) interruption().throwIfAborted();
   });
 }
 
@@ -63,7 +64,8 @@ function writeProgress(cursor: number, { json }: WatchOptions): Promise<void> {
   return json ? writeJson({ type: "progress", cursor }) : write(`PROGRESS\n${cursor}\n`);
 }
 
-async function writeChange(change: WatchEvent<Uint8Array>): Promise<void> {
+async function writeChange(change: WatchEvent<Uint8Array>, { json }: WatchOptions): Promise<void> {
+  if (json) return writeJson(entryJson(change));
   await write(`${change.type.toUpperCase()}\n`);
   await writeEntry(change.key, change.type === "put" ? change.value : undefined);
 }
