@@ -2,13 +2,14 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { HAS_FROZEN_INTRINSICS } from "@destiny/runtime/determinism/portable/language-options";
 import { Command, CommanderError } from "commander";
+import { actAsFolderOwner } from "./options/folder-owner.ts";
 import { checkArgumentEncoding } from "./output/argument-encoding.ts";
 import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name.ts";
-import { EXIT, Failure, UsageError } from "./output/failure.ts";
+import { EXIT, UsageError } from "./output/failure.ts";
 import { FIRST_HELP } from "./output/first-help.ts";
-import { interrupt } from "./output/interruption.ts";
 import { invocation, type Streams, withStreams } from "./output/invocation.ts";
 import { note } from "./output/print.ts";
+import { OutputClosed, watchOutput } from "./output/watch-output.ts";
 import { VERSION } from "./version.ts";
 
 /**
@@ -92,16 +93,20 @@ export function run(args: readonly string[], streams: Streams = process): Promis
 }
 
 async function parseAndRun(args: readonly string[]): Promise<number> {
-  endWithReader();
+  const lostOutput = watchOutput();
+  const errors = new Set<unknown>();
   try {
     checkArgumentEncoding(args);
     const words = withoutUnknownHelp(args);
     const program = await programFor(words);
     await program.parseAsync(words, { from: "user" });
-    return Number(invocation().exitCode ?? EXIT.done);
   } catch (error) {
-    return statusOf(error);
+    errors.add(error);
   }
+  const lost = await lostOutput();
+  if (lost !== undefined) errors.add(lost);
+  if (errors.size === 0) return Number(invocation().exitCode ?? EXIT.done);
+  return Math.max(...[...errors].map(statusOf));
 }
 
 /** For `help` with an unknown command, the parser would print the general help, and not name the word. */
@@ -130,7 +135,7 @@ export async function programFor(args: readonly string[]): Promise<Command> {
     }
   }
   setUpOutput(program);
-  return program;
+  return program.hook("preAction", (_, command) => actAsFolderOwner(command));
 }
 
 /**
@@ -184,24 +189,6 @@ function messageOf(error: unknown): string {
  */
 function isConfiguration(error: unknown): boolean {
   return error instanceof Error && "configuration" in error && error.configuration === true;
-}
-
-/** The reader has closed this program's output. The command ends without an error message. */
-class OutputClosed extends Failure {}
-
-/**
- * Handles a reader that closes the output early, as `head` does. A command that runs until Ctrl-C then stops
- * and cleans up as after Ctrl-C. Any other command runs to its end without output. Call this once, before
- * anything is written.
- */
-function endWithReader(): void {
-  for (const stream of [invocation().stdout, invocation().stderr]) {
-    stream.on("error", (error: NodeJS.ErrnoException) => {
-      const isClosed = error.code === "EPIPE";
-      interrupt(isClosed ? new OutputClosed("nobody reads") : new Failure(`no output: ${error.message}`));
-      if (!isClosed) invocation().exitCode = 1;
-    });
-  }
 }
 
 /** The widest line of prose in the help. */
