@@ -2,7 +2,6 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";
-import { isSampled } from "./test-scope.ts";
 
 const MILLISECOND = 1_000;
 const SECOND = 1_000_000;
@@ -65,32 +64,27 @@ test("single-sbft: the primary collects for a slow collector that only the backu
   expect(cluster.executed(0).length - before).toBeGreaterThan(24);
 });
 
-test.runIf(isSampled(2))(
-  "sbft.md 4: no collector waits for a late replica, and the fast path returns with that replica",
-  () => {
-    const { cluster, setLag } = laggingCluster("dqsbft", 3, 1, MILLISECOND);
-    setLag(LAG);
-    runLoaded(cluster, [0, 1, 2], 4 * SECOND);
+test("sbft.md 4: no collector waits for a late replica, and the fast path returns with that replica", () => {
+  const { cluster, setLag } = laggingCluster("dqsbft", 3, 1, MILLISECOND);
+  setLag(LAG);
+  runLoaded(cluster, [0, 1, 2], 4 * SECOND);
 
-    const { submissions } = cluster.client(0);
-    const first = submissions.length;
-    runLoaded(cluster, [0, 1, 2], 2 * SECOND);
-    const measured = submissions.slice(first, -1);
-    const latencies = measured.map(
-      ({ submittedAt, answeredAt }) => (answeredAt ?? cluster.now) - submittedAt,
-    );
-    expect(latencies.length).toBeGreaterThan(24);
-    // The shortest wait for the fast path is a sixteenth of the pull delay.
-    expect(Math.max(...latencies)).toBeLessThan(PARAMETERS.pullDelay / 16);
+  const { submissions } = cluster.client(0);
+  const first = submissions.length;
+  runLoaded(cluster, [0, 1, 2], 2 * SECOND);
+  const measured = submissions.slice(first, -1);
+  const latencies = measured.map(({ submittedAt, answeredAt }) => (answeredAt ?? cluster.now) - submittedAt);
+  expect(latencies.length).toBeGreaterThan(24);
+  // The shortest wait for the fast path is a sixteenth of the pull delay.
+  expect(Math.max(...latencies)).toBeLessThan(PARAMETERS.pullDelay / 16);
 
-    setLag(0);
-    runLoaded(cluster, [0, 1, 2], 2 * SECOND);
-    cluster.sent.length = 0;
-    runLoaded(cluster, [0, 1, 2], SECOND);
-    expect(cluster.count(MessageKind.SbftFast)).toBeGreaterThan(0);
-    expect(cluster.count(MessageKind.SbftPrepare)).toBe(0);
-  },
-);
+  setLag(0);
+  runLoaded(cluster, [0, 1, 2], 2 * SECOND);
+  cluster.sent.length = 0;
+  runLoaded(cluster, [0, 1, 2], SECOND);
+  expect(cluster.count(MessageKind.SbftFast)).toBeGreaterThan(0);
+  expect(cluster.count(MessageKind.SbftPrepare)).toBe(0);
+});
 
 test("a distant O-primary stays while only one coordinator has batches to compare it with", () => {
   const cluster = Cluster.of("dqpbft", {

@@ -1,55 +1,75 @@
 /**
- * Which protocols and cases the slow tests cover. A normal run covers `destiny`, `dqpbft`, one other protocol
- * and a sample of similar cases. `DESTINY_TEST_SAMPLE`, a whole number, chooses that protocol and the sample.
- * Vitest's configuration derives the number from the commit. `npm run test:all` covers everything.
+ * Which seeds and protocols the tests of simulations cover. CI sets no variable, so a commit runs the same
+ * tests on every machine. The soak sets `DESTINY_TEST_SEED` and `DESTINY_TEST_PROTOCOL`.
  */
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
 
-const ALWAYS_TESTED = ["destiny", "dqpbft"];
-
-/** True under `npm run test:all`. */
-export const IS_FULL_RUN: boolean = process.env["DESTINY_FULL_TESTS"] !== undefined;
-
-/** The protocols that a normal run covers with this sample, in the order of the catalogue. */
-export function protocolsOfSample(sample: number): Protocol[] {
-  const others = CATALOGUE.filter(({ name }) => !ALWAYS_TESTED.includes(name));
-  const chosen = others[sample % others.length];
-  return CATALOGUE.filter((protocol) => ALWAYS_TESTED.includes(protocol.name) || protocol === chosen);
+/** The seeds and protocols of one run. */
+export interface TestScope {
+  /** The first of the new seeds, or undefined if tests take their fixed seeds. */
+  readonly firstSeed: number | undefined;
+  readonly protocols: readonly Protocol[];
 }
 
-const SAMPLE = Number(process.env["DESTINY_TEST_SAMPLE"] ?? 0);
-if (!(Number.isSafeInteger(SAMPLE) && SAMPLE >= 0))
-  throw new Error("DESTINY_TEST_SAMPLE must be a whole number");
-
-/** The protocols that the slow tests cover in this run. */
-export const TESTED_PROTOCOLS: readonly Protocol[] = IS_FULL_RUN ? CATALOGUE : protocolsOfSample(SAMPLE);
-
-/** The protocols that the slowest tests cover in this run: those of every run, or all in a full run. */
-export const MAIN_PROTOCOLS: readonly Protocol[] = CATALOGUE.filter(
-  ({ name }) => IS_FULL_RUN || isAlwaysTested(name),
+/** The protocols that are meant for production. The others exist for comparison. */
+export const PRODUCT_PROTOCOLS: readonly Protocol[] = CATALOGUE.filter(({ name }) =>
+  ["destiny", "dqpbft"].includes(name),
 );
 
-/** Whether the slow tests cover the protocol with this name in this run. */
+/** The scope that these environment variables ask for. Throws if a value is invalid. */
+export function scopeOf(env: NodeJS.ProcessEnv): TestScope {
+  const { DESTINY_TEST_SEED: seed, DESTINY_TEST_PROTOCOL: name } = env;
+  if (seed !== undefined && !/^\d{1,15}$/.test(seed))
+    throw new Error(`DESTINY_TEST_SEED must be a whole number, not "${seed}"`);
+  const named = name === undefined ? undefined : findProtocol(name);
+  if (name !== undefined && named === undefined)
+    throw new Error(`DESTINY_TEST_PROTOCOL must name a protocol of the catalogue, not "${name}"`);
+  return {
+    firstSeed: seed === undefined ? undefined : Number(seed),
+    protocols: named === undefined ? PRODUCT_PROTOCOLS : [named],
+  };
+}
+
+/** These variables without those of the soak, for a process that must run what CI runs. */
+export function withScopeOfCi(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  const { DESTINY_TEST_SEED: _, DESTINY_TEST_PROTOCOL: __, ...others } = env;
+  return others;
+}
+
+const SCOPE = scopeOf(process.env);
+
+/** The protocols that costly simulations cover in this run. */
+export const TESTED_PROTOCOLS: readonly Protocol[] = SCOPE.protocols;
+
+/** Whether costly simulations cover the protocol with this name in this run. */
 export function isTested(name: string): boolean {
   return TESTED_PROTOCOLS.some((protocol) => protocol.name === name);
 }
 
-/** Whether every run covers the protocol with this name. */
-export function isAlwaysTested(name: string): boolean {
-  return ALWAYS_TESTED.includes(name);
+/** These seeds in CI, and as many new ones in the soak. The test must hold for every seed. */
+export function testSeeds(fixed: readonly number[], { firstSeed }: TestScope = SCOPE): readonly number[] {
+  return firstSeed === undefined ? fixed : fixed.map((_, index) => firstSeed + index);
 }
 
-/**
- * Every `stride`-th of these similar cases, from a start that follows from the sample. A full run takes all
- * cases.
- */
+/** {@link testSeeds} for `count` consecutive fixed seeds. */
+export function seedsFrom(first: number, count: number): readonly number[] {
+  return testSeeds(Array.from({ length: count }, (_, index) => first + index));
+}
+
+// Only files under tests/ import the rest.
+
+/** False: no run covers more cases than another. */
+export const IS_FULL_RUN: boolean = false;
+
+/** The protocols that the slowest tests cover. */
+export const MAIN_PROTOCOLS: readonly Protocol[] = TESTED_PROTOCOLS;
+
+/** Every `stride`-th of these similar cases. */
 export function sampleOf<T>(cases: readonly T[], stride: number): readonly T[] {
-  if (IS_FULL_RUN) return cases;
-  const start = SAMPLE % Math.min(stride, cases.length);
-  return cases.filter((_, index) => index % stride === start);
+  return cases.filter((_, index) => index % stride === 0);
 }
 
-/** Whether a slow test runs: in one sample of three, which depends on `turn`, and in every full run. */
+/** Whether a slow test runs. */
 export function isSampled(turn: 0 | 1 | 2): boolean {
-  return sampleOf([0, 1, 2], 3).includes(turn);
+  return turn === 0;
 }

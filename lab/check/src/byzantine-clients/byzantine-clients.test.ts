@@ -1,6 +1,6 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { isTested, sampleOf } from "@destiny/testkit/test-scope";
+import { TESTED_PROTOCOLS, testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
@@ -10,7 +10,7 @@ import { CLIENT_BEHAVIOUR_NAMES } from "./catalogue.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const SEEDS = sampleOf([1, 2], 2);
+const SEEDS = testSeeds([1]);
 
 function play(name: string, behaviour: string, seed: number): RunResult {
   const subject: Subject = { protocol: present(findProtocol(name), "a protocol"), n: 4 };
@@ -23,7 +23,7 @@ function play(name: string, behaviour: string, seed: number): RunResult {
 }
 
 test.each(CLIENT_BEHAVIOUR_NAMES)("a client that is a %s harms nobody", (behaviour) => {
-  for (const name of ["destiny", "single-pbft"].filter(isTested)) {
+  for (const { name } of TESTED_PROTOCOLS) {
     for (const seed of SEEDS) {
       const { finding, tally } = play(name, behaviour, seed);
       expect(finding, `${name}, seed ${seed}`).toBeNull();

@@ -1,26 +1,31 @@
-import { isAlwaysTested, sampleOf, TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
+import { CATALOGUE } from "@destiny/core/catalogue";
+import { present } from "@destiny/core/kernel/invariant";
+import { isTested, seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf, playPlan } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
 import { BEHAVIOUR_NAMES } from "./catalogue.ts";
 
-const HANG_MILLIS = 600_000;
+/** Every protocol meets these behaviours in every run. The tested protocols meet all. */
+const BASIC = ["silent", "forger", "equivocator"];
 
-test.each(TESTED_PROTOCOLS)(
-  "$name: no kind of Byzantine replica breaks a promise",
-  { timeout: HANG_MILLIS },
-  (protocol) => {
+const CASES = CATALOGUE.flatMap((protocol) =>
+  (isTested(protocol.name) ? BEHAVIOUR_NAMES : BASIC).map((behaviour) => ({ protocol, behaviour })),
+);
+const SEEDS = seedsFrom(1, BEHAVIOUR_NAMES.length);
+
+test.each(CASES)(
+  "$protocol.name: a Byzantine replica breaks no promise: $behaviour",
+  ({ protocol, behaviour }) => {
     const subject = { protocol, n: 4 };
-    const stride = isAlwaysTested(protocol.name) ? 2 : 4;
-    for (const [index, behaviour] of sampleOf([...BEHAVIOUR_NAMES.entries()], stride)) {
-      const plan = planOf(subject, 1 + index);
-      const commands = plan.decisions.filter(({ kind }) => kind === "command");
-      // Replica 0 leads first, where a replica leads.
-      const faulty: Decision = { kind: "byzantine", replica: 0, behaviour, from: 0, seed: 1 };
-      const { finding, tally } = playPlan(subject, { ...plan, decisions: [faulty, ...commands] });
-      expect(finding, behaviour).toBeNull();
-      expect(tally.faults[`byzantine: ${behaviour}`], behaviour).toBeGreaterThan(0);
-      expect(tally.get("answered requests"), behaviour).toBeGreaterThan(0);
-    }
+    const seed = present(SEEDS[BEHAVIOUR_NAMES.indexOf(behaviour)], "a seed for the behaviour");
+    const plan = planOf(subject, seed);
+    const commands = plan.decisions.filter(({ kind }) => kind === "command");
+    // Replica 0 leads first, where a replica leads.
+    const faulty: Decision = { kind: "byzantine", replica: 0, behaviour, from: 0, seed: 1 };
+    const { finding, tally } = playPlan(subject, { ...plan, decisions: [faulty, ...commands] });
+    expect(finding, `seed ${seed}`).toBeNull();
+    expect(tally.faults[`byzantine: ${behaviour}`]).toBeGreaterThan(0);
+    expect(tally.get("answered requests")).toBeGreaterThan(0);
   },
 );

@@ -1,12 +1,12 @@
 import { CATALOGUE } from "@destiny/core/catalogue";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { isTested } from "@destiny/testkit/test-scope";
 import { describe, expect, test } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
 import type { RunResult } from "../run/run.ts";
 
 const HYBRID = CATALOGUE.filter((protocol) => protocol.faults(3, 0).kind === "hybrid");
-const PROTOCOLS = HYBRID.filter(({ name }) => IS_FULL_RUN || name === "destiny");
+const PROTOCOLS = HYBRID.filter(({ name }) => name === "destiny" || isTested(name));
 const SEED = 5;
 
 /**

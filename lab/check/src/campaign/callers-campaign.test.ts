@@ -1,4 +1,3 @@
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { Tally } from "../run/tally.ts";
 import { playCallers, replayCallers } from "./callers-campaign.ts";
@@ -7,7 +6,7 @@ import { missingInCallers } from "./vacuity.ts";
 
 const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0 });
 const DQPBFT = subjectOf({ protocol: "dqpbft", n: 4, slow: 0 });
-const FULL_SEEDS = 40;
+const SEEDS_MAX = 40;
 
 test("callers are told only the truth under faults, lies and changes, and a seed gives the same trace twice", async () => {
   const hybrid = await playCallers(DESTINY, 6);
@@ -16,31 +15,17 @@ test("callers are told only the truth under faults, lies and changes, and a seed
   expect((await replayCallers(DESTINY, 6)).traceHash).toBe(hybrid.traceHash);
   hybrid.tally.merge(byzantine.tally);
   // A change to the product changes what a seed meets.
-  for (let seed = 1; seed <= FULL_SEEDS && missingInCallers(hybrid.tally).length > 0; seed += 1)
+  for (let seed = 1; seed <= SEEDS_MAX && missingInCallers(hybrid.tally).length > 0; seed += 1)
     hybrid.tally.merge((await playCallers(DESTINY, seed)).tally);
   expect(missingInCallers(hybrid.tally)).toEqual([]);
 }, 180_000);
 
 test("collections move into the ordered tree under faults and lies, and a replica fetches that tree", async () => {
   const all = new Tally();
-  for (let seed = 4; seed <= FULL_SEEDS && all.get("state transfers") === 0; seed += 7) {
+  for (let seed = 4; seed <= SEEDS_MAX && all.get("state transfers") === 0; seed += 7) {
     const { finding, tally } = await playCallers(DQPBFT, seed);
     expect(finding, `seed ${seed}`).toBeNull();
     all.merge(tally);
   }
   expect(["moved tables", "state transfers"].filter((count) => all.get(count) === 0)).toEqual([]);
 }, 180_000);
-
-test.runIf(IS_FULL_RUN).each([DESTINY, DQPBFT])(
-  "$protocol.name: a campaign with callers shows no violation",
-  async (subject) => {
-    const all = new Tally();
-    for (let seed = 1; seed <= FULL_SEEDS; seed += 1) {
-      const { finding, tally } = await playCallers(subject, seed);
-      expect(finding, `seed ${seed}`).toBeNull();
-      all.merge(tally);
-    }
-    expect(missingInCallers(all)).toEqual([]);
-  },
-  900_000,
-);

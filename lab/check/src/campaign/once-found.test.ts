@@ -1,5 +1,4 @@
 import { readdirSync, readFileSync } from "node:fs";
-import { isTested } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { describeDecision } from "../plan/describe.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -19,7 +18,7 @@ const STORED = readdirSync(FOLDER).map((file) => {
   return [file.replace(".json", ""), bug, plan] as const;
 });
 
-test.each(STORED.filter(([, , { protocol }]) => isTested(protocol)))("%s: %s", (_name, _bug, plan) => {
+test.each(STORED)("%s: %s", (_name, _bug, plan) => {
   // The compiler does not check these files, and a run ignores a decision whose kind has been renamed.
   for (const decision of plan.decisions) expect(`${describeDecision(decision)}`).not.toMatch(/undefined|NaN/);
   const subject = subjectOf({ protocol: plan.protocol, n: plan.n, slow: 0 });

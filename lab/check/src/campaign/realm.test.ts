@@ -2,7 +2,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { Service } from "@destiny/core/service/interface/service";
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { CURRENT_HOSTING, lineInRealm, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { AccountsWorkload } from "../callers/accounts-workload.ts";
 import { runWithCallers } from "../callers/run-with-callers.ts";
@@ -50,12 +50,13 @@ class RealmWorkload extends AccountsWorkload {
 
 test("replicas agree on a module's variable in the realm, under faults, lies and changes", async () => {
   let transfers = 0;
-  for (let seed = 1; seed <= SEEDS_MAX && (IS_FULL_RUN || transfers === 0); seed += 1) {
+  for (const seed of seedsFrom(1, SEEDS_MAX)) {
     const plan = planWithCallers(SUBJECT, seed);
     if (plan.isDirected || plan.parameters.featureLevel !== undefined) continue;
     const { finding, tally } = await runWithCallers({ ...SUBJECT, plan }, new RealmWorkload());
     expect(finding, `seed ${seed}`).toBeNull();
     transfers += tally.get("state transfers");
+    if (transfers > 0) break;
   }
   expect(transfers).toBeGreaterThan(0);
 }, 900_000);

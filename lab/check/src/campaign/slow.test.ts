@@ -1,6 +1,5 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
-import { isSampled } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { type Decision, faultyIn } from "../plan/decisions.ts";
 import { run } from "../run/run.ts";
@@ -29,13 +28,10 @@ function sentWithoutOne(slow: number, kind: MessageKind): number {
   return count;
 }
 
-test.runIf(isSampled(2))(
-  "with c = 1 a campaign's clusters decide fast without one replica, and oracles hold them to n - c",
-  () => {
-    expect(sentWithoutOne(0, MessageKind.SbftFast)).toBe(0);
-    expect(sentWithoutOne(1, MessageKind.SbftFast)).toBeGreaterThan(0);
-  },
-);
+test("with c = 1 a campaign's clusters decide fast without one replica, and oracles hold them to n - c", () => {
+  expect(sentWithoutOne(0, MessageKind.SbftFast)).toBe(0);
+  expect(sentWithoutOne(1, MessageKind.SbftFast)).toBeGreaterThan(0);
+});
 
 test("the canary: a fast path that does without one more than c is caught", () => {
   const subject = subjectOf({ protocol: "single-sbft", n: 8, slow: 1 });
@@ -57,7 +53,7 @@ test("slow replicas take from f: seven replicas bear two faults, or one beside a
   expect(most(1)).toBe(1);
 });
 
-test.runIf(isSampled(1))("without slow replicas a seed is what it was, and with them another run", () => {
+test("without slow replicas a seed is what it was, and with them another run", () => {
   const { protocol } = subjectOf({ protocol: "single-sbft", n: 6, slow: 0 });
   const hash = (slow?: number): string => {
     const subject = slow === undefined ? { protocol, n: 6 } : { protocol, n: 6, slow };

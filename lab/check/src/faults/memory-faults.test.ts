@@ -1,7 +1,7 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { GENESIS_ROSTER } from "@destiny/core/wire/members/roster";
-import { sampleOf } from "@destiny/testkit/test-scope";
+import { testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -34,13 +34,13 @@ test("a host that asks two copies of its trusted subsystem is seen at it, and do
   const hybrid = play("single-linear-hybster", 3, twin);
   expect(hybrid.map(({ finding }) => finding)).toEqual(hybrid.map(() => null));
   expect(sightings(hybrid)).toContain("S9 trusted counter");
-  const byzantine = play("single-pbft", 4, twin, sampleOf(SEEDS, 4));
+  const byzantine = play("single-pbft", 4, twin, testSeeds([0]));
   expect(byzantine.map(({ finding, sighting }) => finding ?? sighting)).toEqual(byzantine.map(() => null));
 });
 
 test("without a copy the same host is refused", () => {
   const liar: Decision = { kind: "byzantine", replica: 0, behaviour: "equivocator", from: 0, seed: 1 };
-  const outcomes = play("single-linear-hybster", 3, [liar], sampleOf(SEEDS, 4));
+  const outcomes = play("single-linear-hybster", 3, [liar], testSeeds([0]));
   expect(outcomes.map(({ finding, sighting }) => finding ?? sighting)).toEqual(outcomes.map(() => null));
 });
 
@@ -49,7 +49,7 @@ test.each([
   ["dqpbft", 4],
 ])("%s of %i: an old disk put back under a replica harms nobody else", (name, n) => {
   const old: Decision = { kind: "rollback", replica: 0, what: "disk", from: 1_000_000, at: AT };
-  const outcomes = play(name, n, [old], sampleOf(SEEDS, 4));
+  const outcomes = play(name, n, [old], testSeeds([0]));
   expect(outcomes.map(({ finding, sighting }) => finding ?? sighting)).toEqual(outcomes.map(() => null));
 });
 

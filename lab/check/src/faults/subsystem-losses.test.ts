@@ -1,7 +1,6 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Forward } from "@destiny/core/wire/peers/forward";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { planOf, type Subject } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -10,7 +9,7 @@ import { type RunResult, run } from "../run/run.ts";
 
 vi.setConfig({ testTimeout: 120_000 });
 
-const SEEDS = IS_FULL_RUN ? 3 : 1;
+const SEEDS = [0, 1];
 
 function play(
   name: string,
@@ -20,7 +19,7 @@ function play(
 ): RunResult[] {
   const protocol = present(findProtocol(name), "a protocol");
   const subject: Subject = { protocol, n };
-  return Array.from({ length: SEEDS }, (_, seed) => {
+  return SEEDS.map((seed) => {
     const plan = planOf(subject, seed);
     const commands = plan.decisions.filter(({ kind }) => kind === "command");
     const watchers = (harness: Harness): [] => {
@@ -44,7 +43,7 @@ test.each([
 ])("%s of %i: one after the other loses its subsystem, and all of them vote again", (name, n) => {
   const outcomes = play(name, n, [lost(0, 500_000), lost(1, 600_000), lost(2, 700_000)]);
   expect(outcomes.map(({ finding }) => finding)).toEqual(outcomes.map(() => null));
-  expect(sum(outcomes, "re-admissions")).toBeGreaterThan(SEEDS);
+  expect(sum(outcomes, "re-admissions")).toBeGreaterThan(SEEDS.length);
 });
 
 test("a Byzantine host that goes on with the former subsystem too harms nobody", () => {
@@ -55,7 +54,7 @@ test("a Byzantine host that goes on with the former subsystem too harms nobody",
   const outcomes = play("single-linear-hybster", 3, twoIdentities);
   expect(outcomes.map(({ finding, sighting }) => finding ?? sighting)).toEqual(outcomes.map(() => null));
   const kept = outcomes.reduce((total, { tally }) => total + (tally.faults["former subsystem kept"] ?? 0), 0);
-  expect(kept).toBe(SEEDS);
+  expect(kept).toBe(SEEDS.length);
 });
 
 test("L10: a replica whose requests for admission are all lost is reported", () => {

@@ -10,7 +10,7 @@ import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-v
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { constantLatency } from "@destiny/simulator/network/latency";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { LinkedCluster } from "./linked-cluster.ts";
 import { DELAYS } from "./simulate-links.ts";
@@ -99,7 +99,7 @@ function checkGets(made: readonly Made[]): void {
   }
 }
 
-test.each(Array.from({ length: IS_FULL_RUN ? 100 : 3 }, (_, seed) => seed))(
+test.each(seedsFrom(0, 5))(
   "a client's calls execute in their order, despite lost messages, a crash, and callers that give up: seed %i",
   async (seed) => {
     const made = await simulate(seed);

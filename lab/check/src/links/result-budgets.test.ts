@@ -6,7 +6,7 @@ import { decodeExisted, decodeValue, encodeGet, encodePut } from "@destiny/core/
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { constantLatency } from "@destiny/simulator/network/latency";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { LinkedCluster } from "./linked-cluster.ts";
 import { DELAYS } from "./simulate-links.ts";
@@ -63,7 +63,7 @@ test("a steady load on a long link does not stand still at a full pipeline", asy
   expect(Math.max(...times) - Math.min(...times)).toBeLessThan(130);
 });
 
-test.each(Array.from({ length: IS_FULL_RUN ? 40 : 2 }, (_, seed) => seed))(
+test.each(seedsFrom(0, 3))(
   "calls run once, in order, and get results that are far above their budget, despite losses and a crash: seed %i",
   async (seed) => {
     const { cluster, call, finish } = begin(seed);

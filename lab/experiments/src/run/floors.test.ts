@@ -1,5 +1,4 @@
 import { openWan } from "@destiny/system/wan/wan";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import type { Scenario } from "./scenario.ts";
 import { simulate } from "./simulate.ts";
@@ -58,7 +57,7 @@ function scenarioOf(protocol: string): Scenario {
   };
 }
 
-test.each(sampleOf(Object.keys(FLOORS), 3))(
+test.each(Object.keys(FLOORS))(
   "%s at N = 97, network alone: within 3 % of the least latency that there can be, in every region",
   (protocol) => {
     const { regions, violations } = simulate(scenarioOf(protocol));

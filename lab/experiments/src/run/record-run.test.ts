@@ -3,7 +3,6 @@ import { type Chain, chainOfWaits } from "@destiny/simulator/recording/chain-of-
 import type { Recording } from "@destiny/simulator/recording/format";
 import { parseRecording, recordingLines } from "@destiny/simulator/recording/read-recording";
 import type { Wait } from "@destiny/simulator/recording/waits";
-import { sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { SIMULATED } from "./protocols.ts";
 import { recordRun } from "./record-run.ts";
@@ -42,28 +41,26 @@ function total(waits: readonly Wait[]): number {
   return waits.reduce((sum, { from, to }) => sum + to - from, 0);
 }
 
-test.each(
-  sampleOf(
-    SIMULATED.map(({ name }) => name),
-    5,
-  ),
-)("%s: recording changes nothing, names every timer, and explains every latency", (name) => {
-  // `rcc-waiting` executes nothing unless every replica has a client.
-  const scenario = scenarioOf(name, { load: closedLoad(4, 1, WAN) });
-  const { outcome, recording } = recordRun(scenario, WANTED);
-  expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenario), wall: null });
-  const timers = recording.events.flatMap((event) => (event.type === "timer" ? event.name : []));
-  expect(timers.filter((timer) => /^\d/.test(timer))).toEqual([]);
-  const chains = chainsOf(parseRecording([...recordingLines(recording)].join("\n")));
-  expect(chains.length).toBeGreaterThan(0);
-  for (const { waits, latency } of chains) {
-    expect(total(waits)).toBe(latency);
-    expect([waits[0]?.text, waits.at(-1)?.text]).toEqual(["Request travels", "Reply travels"]);
-    expect(waits.filter(({ kind }) => kind === "unknown")).toEqual([]);
-    for (const wait of waits.filter(({ kind }) => kind === "slot"))
-      expect(total(wait.parts)).toBe(total([wait]));
-  }
-});
+test.each(SIMULATED.map(({ name }) => name))(
+  "%s: recording changes nothing, names every timer, and explains every latency",
+  (name) => {
+    // `rcc-waiting` executes nothing unless every replica has a client.
+    const scenario = scenarioOf(name, { load: closedLoad(4, 1, WAN) });
+    const { outcome, recording } = recordRun(scenario, WANTED);
+    expect({ ...outcome, wall: null }).toEqual({ ...simulate(scenario), wall: null });
+    const timers = recording.events.flatMap((event) => (event.type === "timer" ? event.name : []));
+    expect(timers.filter((timer) => /^\d/.test(timer))).toEqual([]);
+    const chains = chainsOf(parseRecording([...recordingLines(recording)].join("\n")));
+    expect(chains.length).toBeGreaterThan(0);
+    for (const { waits, latency } of chains) {
+      expect(total(waits)).toBe(latency);
+      expect([waits[0]?.text, waits.at(-1)?.text]).toEqual(["Request travels", "Reply travels"]);
+      expect(waits.filter(({ kind }) => kind === "unknown")).toEqual([]);
+      for (const wait of waits.filter(({ kind }) => kind === "slot"))
+        expect(total(wait.parts)).toBe(total([wait]));
+    }
+  },
+);
 
 test("without costs, a command waits for whole hops of the network and for the order delay", () => {
   const changes = {

@@ -1,4 +1,3 @@
-import { isSampled, sampleOf } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import type { Scenario } from "./scenario.ts";
 import { Simulation, simulate } from "./simulate.ts";
@@ -71,18 +70,15 @@ test.each(["destiny", "dqpbft", "single-pbft", "single-linear-hybster"])(
   },
 );
 
-test.runIf(isSampled(1))(
-  "a primary keeps a quarter of its window free: under overload no second passes without answers",
-  () => {
-    // Its backups learn of a stable checkpoint later than it does, and refuse what is beyond their windows.
-    const load = { type: "closed", clientsPerRegion: 40, inFlight: 1 } as const;
-    const { timeline, throughput } = simulate(
-      scenario({ protocol: "single-sbft", replicas: 7, load, duration: 4 * SECOND }),
-    );
-    for (const second of timeline.slice(1)) expect(second).toBeGreaterThan(throughput / 2);
-    expect(throughput).toBeGreaterThan(60_000);
-  },
-);
+test("a primary keeps a quarter of its window free: under overload no second passes without answers", () => {
+  // Its backups learn of a stable checkpoint later than it does, and refuse what is beyond their windows.
+  const load = { type: "closed", clientsPerRegion: 40, inFlight: 1 } as const;
+  const { timeline, throughput } = simulate(
+    scenario({ protocol: "single-sbft", replicas: 7, load, duration: 4 * SECOND }),
+  );
+  for (const second of timeline.slice(1)) expect(second).toBeGreaterThan(throughput / 2);
+  expect(throughput).toBeGreaterThan(60_000);
+});
 
 test("a client that is answered before its coordinator has executed asks again, and loses no request", () => {
   const load = { type: "closed", clientsPerRegion: 2, inFlight: 1 } as const;
@@ -120,24 +116,21 @@ test("a simulation goes on after a replica's crash, and raises the load at the g
   expect(timeline[6]).toBeGreaterThan((timeline[3] ?? 0) * 1.05);
 });
 
-test.runIf(isSampled(2))(
-  "a coordinator killed while it sends leaves a batch that is ordered and not disseminated: all wait for it",
-  () => {
-    const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;
-    // Batches of 4 MB: three copies take 16 ms to leave, the first of them to the replica that orders.
-    const large = { protocol: "dqpbft", payloadBytes: 20_000, load, without: ["cpu"] } as const;
-    // The replicas bypass the coordinator after a tenth of this time, which is later than their usual pull.
-    const parameters = { suspicionDelay: 20 * SECOND };
-    const pauses = Array.from({ length: 16 }, (_, moment) => 1_500_000 + moment * 7_000).map((at) => {
-      const events = [{ type: "crash", at, replicas: [3] }] as const;
-      return simulate(scenario({ ...large, parameters, duration: at + 2 * SECOND, events })).pauseMs;
-    });
-    expect(Math.min(...pauses)).toBeLessThan(400);
-    expect(Math.max(...pauses)).toBeGreaterThan(1_000);
-  },
-);
+test("a coordinator killed while it sends leaves a batch that is ordered and not disseminated: all wait for it", () => {
+  const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;
+  // Batches of 4 MB: three copies take 16 ms to leave, the first of them to the replica that orders.
+  const large = { protocol: "dqpbft", payloadBytes: 20_000, load, without: ["cpu"] } as const;
+  // The replicas bypass the coordinator after a tenth of this time, which is later than their usual pull.
+  const parameters = { suspicionDelay: 20 * SECOND };
+  const pauses = Array.from({ length: 16 }, (_, moment) => 1_500_000 + moment * 7_000).map((at) => {
+    const events = [{ type: "crash", at, replicas: [3] }] as const;
+    return simulate(scenario({ ...large, parameters, duration: at + 2 * SECOND, events })).pauseMs;
+  });
+  expect(Math.min(...pauses)).toBeLessThan(400);
+  expect(Math.max(...pauses)).toBeGreaterThan(1_000);
+});
 
-test.each(sampleOf(["single-pbft", "single-linear-hybster", "dqpbft", "destiny"], 2))(
+test.each(["single-pbft", "single-linear-hybster", "dqpbft", "destiny"])(
   "%s: the primary of the one order crashes, and the next one serves all clients",
   (protocol) => {
     const crash = { type: "crash", at: 2 * SECOND, replicas: [0] } as const;
@@ -150,7 +143,7 @@ test.each(sampleOf(["single-pbft", "single-linear-hybster", "dqpbft", "destiny"]
   },
 );
 
-test.each(sampleOf(["destiny", "dqpbft", "dqhybster"], 3))(
+test.each(["destiny", "dqpbft", "dqhybster"])(
   "%s: time slices and counted votes change little, also with a crash",
   (protocol) => {
     const load = { type: "closed", clientsPerRegion: 4, inFlight: 1 } as const;

@@ -1,4 +1,3 @@
-import { isSampled } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { closedLoad, type ScenarioEvent } from "./scenario.ts";
 import { simulate } from "./simulate.ts";
@@ -39,50 +38,44 @@ function throughput(protocol: string, events: readonly ScenarioEvent[], from = 3
 /** One of six coordinators is slow, so five sixths of the clients can keep their pace. */
 const OTHER_CLIENTS = 5 / 6;
 
-test.runIf(isSampled(0))(
-  "destiny: a slow coordinator does not slow the clients of other coordinators",
-  () => {
-    const least = 0.95 * OTHER_CLIENTS * throughput("destiny", []);
-    const changing = [lag(3, 1_000), lag(3, 0, 2 * SECOND), lag(3, 300, 3.5 * SECOND)];
-    for (const events of [[lag(3, 100)], [lag(3, 1_000)], changing]) {
-      expect(throughput("destiny", events)).toBeGreaterThan(least);
-    }
-  },
-);
+test("destiny: a slow coordinator does not slow the clients of other coordinators", () => {
+  const least = 0.95 * OTHER_CLIENTS * throughput("destiny", []);
+  const changing = [lag(3, 1_000), lag(3, 0, 2 * SECOND), lag(3, 300, 3.5 * SECOND)];
+  for (const events of [[lag(3, 100)], [lag(3, 1_000)], changing]) {
+    expect(throughput("destiny", events)).toBeGreaterThan(least);
+  }
+});
 
-test.runIf(isSampled(1))(
-  "destiny: distance and load make no coordinator slow, so the O-primary collects no votes for others",
-  () => {
-    const { roles } = simulate({
-      protocol: "destiny",
-      replicas: 19,
-      seed: 1,
-      wan: "azure",
-      profile: "paper-2022",
-      without: [],
-      batch: 200,
-      bundle: 200,
-      payloadBytes: 512,
-      load: closedLoad(600, 1, "azure"),
-      events: [],
-      warmUp: 0.4 * SECOND,
-      duration: 1.2 * SECOND,
-      exact: false,
-    });
-    expect(roles[0]?.role).toBe("primary");
-    expect(Object.keys(roles[0]?.sentMessages ?? {})).not.toContain("Pull");
-  },
-);
+test("destiny: distance and load make no coordinator slow, so the O-primary collects no votes for others", () => {
+  const { roles } = simulate({
+    protocol: "destiny",
+    replicas: 19,
+    seed: 1,
+    wan: "azure",
+    profile: "paper-2022",
+    without: [],
+    batch: 200,
+    bundle: 200,
+    payloadBytes: 512,
+    load: closedLoad(600, 1, "azure"),
+    events: [],
+    warmUp: 0.4 * SECOND,
+    duration: 1.2 * SECOND,
+    exact: false,
+  });
+  expect(roles[0]?.role).toBe("primary");
+  expect(Object.keys(roles[0]?.sentMessages ?? {})).not.toContain("Pull");
+});
 
-test.runIf(isSampled(2))("destiny: the clients of a slow coordinator move to another coordinator", () => {
+test("destiny: the clients of a slow coordinator move to another coordinator", () => {
   expect(throughput("destiny", [lag(3, 300)], 10 * SECOND)).toBeGreaterThan(0.95 * throughput("destiny", []));
 });
 
-test.runIf(isSampled(0))("destiny: an O-primary that is slow but causes no time-out is replaced", () => {
+test("destiny: an O-primary that is slow but causes no time-out is replaced", () => {
   expect(throughput("destiny", [lag(0, 300)], 8 * SECOND)).toBeGreaterThan(0.9 * throughput("destiny", []));
 });
 
-test.runIf(isSampled(1))("dqsbft: a slow replica costs no more than a crashed replica", () => {
+test("dqsbft: a slow replica costs no more than a crashed replica", () => {
   const crashed = throughput("dqsbft", [{ type: "crash", at: SECOND / 2, replicas: [3] }], 6 * SECOND);
   for (const millis of [300, 1_000]) {
     expect(throughput("dqsbft", [lag(3, millis)], 6 * SECOND)).toBeGreaterThan(0.95 * crashed);

@@ -8,7 +8,6 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/interface/
 import type { Service } from "@destiny/core/service/interface/service";
 import { Request } from "@destiny/core/wire/clients/request";
 import { openWan } from "@destiny/system/wan/wan";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { Links } from "../network/links.ts";
 import { CrashTrust } from "../trust/crash-trust.ts";
@@ -77,7 +76,7 @@ function serviceOf(execute: (command: number) => void): Service {
   };
 }
 
-const MANY = IS_FULL_RUN ? 49 : 19;
+const MANY = 19;
 
 test.each(["dqpbft", "dqhybster"])(
   `%s of ${MANY}: votes counted for their receivers lead to the same commits, at the same microsecond`,

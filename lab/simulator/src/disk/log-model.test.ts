@@ -1,8 +1,10 @@
 // The core's log on the simulator's device, against a model that is a list of everything written.
+
 import { Random } from "@destiny/core/kernel/random";
 import { DamagedRecordError, type LogKey } from "@destiny/core/log/log-format";
 import { compareKeys } from "@destiny/core/log/log-reader";
 import { WriteAheadLog } from "@destiny/core/log/write-ahead-log";
+import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { MemoryDevice } from "./memory-device.ts";
 
@@ -203,7 +205,7 @@ function servedBy(log: WriteAheadLog): Map<string, string> {
 test.each([0, 1_500, Number.POSITIVE_INFINITY])(
   "crashes at any write lose no acknowledged record and bring back no replaced one, with %d bytes of history",
   (historyBytesMax) => {
-    for (let seed = 1; seed <= 25; seed += 1) {
+    for (const seed of seedsFrom(1, 25)) {
       const stage = new Stage(seed, historyBytesMax);
       for (let step = 1; step <= 300; step += 1) {
         stage.step();

@@ -6,7 +6,6 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { MessageKind, type Vote } from "@destiny/core/wire/peers/messages";
 import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
-import { IS_FULL_RUN } from "../test-scope.ts";
 import { randomRuns } from "./random-runs.ts";
 
 // The invariants of pbft.md 13 that can be seen from outside, over all that correct replicas ever sent.
@@ -58,7 +57,7 @@ function expectKept(cluster: AgreementCluster, quorum: number): number {
   return newViews.length;
 }
 
-const SEEDS = IS_FULL_RUN ? 6 : 2;
+const SEEDS = 6;
 const cases = ([4, 5, 7] as const).flatMap((n) =>
   (["mac", "signature"] as const).map((how) => [n, how] as const),
 );

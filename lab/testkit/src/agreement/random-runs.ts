@@ -4,6 +4,7 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Micros, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import { expect } from "vitest";
+import { seedsFrom } from "../test-scope.ts";
 
 const SECOND: Micros = 1_000_000;
 const STEPS = 60;
@@ -15,7 +16,7 @@ export const RANDOM_RUN_WINDOW = 8;
 const ROUNDS = 12;
 
 /**
- * Yields the cluster after a random run of one instance, for the seeds from 1 to `seeds`. Primaries propose,
+ * Yields the cluster after a random run of one instance, for `count` seeds. Primaries propose,
  * any replica suspects any view at any time, replicas crash and restart, and messages are lost. Then all
  * faults end. Fails the test if two replicas decided different values for a slot, or if the replicas do not
  * reach one view and decide new values.
@@ -23,9 +24,9 @@ const ROUNDS = 12;
 export function* randomRuns(
   protocol: AgreementProtocol,
   faults: FaultModel,
-  seeds: number,
+  count: number,
 ): Generator<{ readonly seed: number; readonly cluster: AgreementCluster }> {
-  for (let seed = 1; seed <= seeds; seed += 1) {
+  for (const seed of seedsFrom(1, count)) {
     const cluster = new AgreementCluster(protocol, { faults, window: RANDOM_RUN_WINDOW, seed });
     const trouble = new Trouble(cluster, new Random(seed));
     for (let step = 0; step < STEPS; step += 1) trouble.step();

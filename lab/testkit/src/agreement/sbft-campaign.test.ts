@@ -7,7 +7,6 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { type Certificate, MessageKind } from "@destiny/core/wire/peers/messages";
 import { Reader } from "@destiny/core/wire/reader";
 import { expect, test } from "vitest";
-import { IS_FULL_RUN } from "../test-scope.ts";
 import { randomRuns } from "./random-runs.ts";
 
 // The invariants of sbft.md 11 that can be seen from outside, over all that correct replicas ever sent.
@@ -55,7 +54,7 @@ function expectKept(cluster: AgreementCluster): number {
   return newViews.length;
 }
 
-const SEEDS = IS_FULL_RUN ? 6 : 2;
+const SEEDS = 6;
 
 test.each([
   [4, 0],

@@ -5,7 +5,9 @@ import { type ViewChangeWords, viewChangeTests } from "@destiny/check/suites/vie
 import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { test } from "vitest";
-import { sampleOf } from "../test-scope.ts";
+
+/** Other protocols and larger clusters crash at one in so many moments of a view change. */
+const MOMENT_STRIDE = 8;
 
 /** The tests of an agreement's first view. */
 export function agreementSuite(
@@ -27,7 +29,8 @@ export function viewChangeSuite(
   // Destiny and DQPBFT are built on these two protocols.
   const isWhole = (n: number): boolean =>
     ["linear-hybster", "pbft"].includes(protocol.name) && n === sizes[0];
-  const sample: ViewChangeWords["sample"] = (moments, n) => sampleOf(moments, isWhole(n) ? 1 : 8);
+  const sample: ViewChangeWords["sample"] = (moments, n) =>
+    isWhole(n) ? moments : moments.filter((_, index) => index % MOMENT_STRIDE === 0);
   register(viewChangeTests(protocol, { ...words, sample }, faultModel, sizes));
 }
 

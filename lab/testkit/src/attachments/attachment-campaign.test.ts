@@ -1,9 +1,11 @@
 import { Counts } from "@destiny/core/kernel/counts";
 import { expect, test } from "vitest";
-import { IS_FULL_RUN } from "../test-scope.ts";
+import { seedsFrom } from "../test-scope.ts";
 import { AttachmentCampaign } from "./attachment-campaign.ts";
 
-const SEEDS = IS_FULL_RUN ? 100 : 4;
+const SEEDS_MIN = 4;
+/** More seeds run only while an event has not occurred. */
+const SEEDS_MAX = 40;
 const EVENTS = [
   "accepted",
   "erased",
@@ -23,7 +25,10 @@ const EVENTS = [
 
 test("no accepted attachment is lost, and no erased one returns", async () => {
   const tally = new Counts<string>();
-  for (let seed = 0; seed < SEEDS; seed += 1)
+  const missing = (): string[] => EVENTS.filter((event) => tally.of(event) === 0);
+  for (const [index, seed] of seedsFrom(0, SEEDS_MAX).entries()) {
+    if (index >= SEEDS_MIN && missing().length === 0) break;
     await expect(new AttachmentCampaign(seed, tally).run(), `seed ${seed}`).resolves.toBeUndefined();
-  for (const event of EVENTS) expect(tally.of(event), event).toBeGreaterThan(0);
+  }
+  expect(missing()).toEqual([]);
 });

@@ -2,19 +2,16 @@ import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
-import { IS_FULL_RUN } from "../test-scope.ts";
+import { testSeeds } from "../test-scope.ts";
 import { StockRun } from "./stock-run.ts";
 
 const SETUPS = [
-  ...(IS_FULL_RUN ? [5, 6, 7, NEWEST_FEATURE_LEVEL] : [6, NEWEST_FEATURE_LEVEL]).map((level) => ({
-    level,
-    rules: undefined,
-  })),
+  ...[5, 6, 7, NEWEST_FEATURE_LEVEL].map((level) => ({ level, rules: undefined })),
   { level: NEWEST_FEATURE_LEVEL, rules: "0.7" as const },
 ];
-const RUNS = Array.from({ length: IS_FULL_RUN ? 20 : 2 }, (_, index) =>
-  SETUPS.map((setup) => ({ name: index % 2 === 0 ? "destiny" : "dqpbft", ...setup, seed: index + 1 })),
-).flat();
+const RUNS = testSeeds([3, 2]).flatMap((seed) =>
+  SETUPS.map((setup) => ({ name: seed % 2 === 1 ? "destiny" : "dqpbft", ...setup, seed })),
+);
 
 test.for(RUNS)(
   "collections agree with their model: $name, level $level, rules $rules, seed $seed",

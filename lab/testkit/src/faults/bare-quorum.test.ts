@@ -1,13 +1,13 @@
 // One-way cuts leave replicas in different views. Then f replicas stop for good, and most others restart and so
 // lose what they had not logged. Every running replica is now needed, whatever view it is in.
+
 import { Random } from "@destiny/core/kernel/random";
 import { expect, test } from "vitest";
 import { instanceAt, SECOND } from "../attacks/helpers.ts";
 import { Cluster } from "../cluster.ts";
-import { IS_FULL_RUN, TESTED_PROTOCOLS } from "../test-scope.ts";
+import { seedsFrom, TESTED_PROTOCOLS } from "../test-scope.ts";
 
-const FIRST_SEED = Number(process.env["DESTINY_FIRST_SEED"] ?? 1);
-const SEEDS = Number(process.env["DESTINY_SEEDS"] ?? (IS_FULL_RUN ? 40 : 8));
+const SEEDS = seedsFrom(1, 8);
 const PATIENCE = 600 * SECOND;
 const DQBFT = ["destiny", "dqhybster", "dqpbft", "dqsbft"];
 
@@ -58,6 +58,5 @@ const CASES = TESTED_PROTOCOLS.flatMap(({ name, faults }) =>
 );
 
 test.each(CASES)("$name, n = $n: the remaining replicas answer after cuts and restarts", ({ name, n }) => {
-  const seeds = Array.from({ length: SEEDS }, (_, index) => FIRST_SEED + index);
-  expect(seeds.filter((seed) => !recovers(name, n, seed))).toEqual([]);
+  expect(SEEDS.filter((seed) => !recovers(name, n, seed))).toEqual([]);
 });

@@ -1,7 +1,6 @@
 import { planOf, playPlan, subjectOf } from "@destiny/check/campaign/subject";
 import type { Decision } from "@destiny/check/plan/decisions";
 import { expect, test } from "vitest";
-import { sampleOf } from "../test-scope.ts";
 
 // Real sessions make a steady stream of calls without awaiting them. The oracle S19 checks the order of their execution.
 
@@ -39,11 +38,11 @@ function failuresUnder(seed: number, faults: readonly Decision[], featureLevel =
   return calls.length - tally.get("answered requests");
 }
 
-test.each(sampleOf([1, 2], 2))("lost messages make no call fail or execute out of order: seed %i", (seed) => {
+test.each([1, 2])("lost messages make no call fail or execute out of order: seed %i", (seed) => {
   expect(failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }])).toBe(0);
 });
 
-test.each(sampleOf([1, 2], 2))("below level 4, lost messages make no call fail: seed %i", (seed) => {
+test.each([1, 2])("below level 4, lost messages make no call fail: seed %i", (seed) => {
   expect(failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }], 3)).toBe(0);
 });
 

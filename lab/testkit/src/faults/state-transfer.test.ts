@@ -1,4 +1,5 @@
 import type { Protocol } from "@destiny/core/catalogue";
+import { CATALOGUE } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Parameters } from "@destiny/core/parameters";
@@ -145,7 +146,7 @@ const bytesOf = (answers: readonly StatePages[]): number =>
 /** The fewest replicas of which one may fail. */
 const smallest = ({ faults }: Protocol): number => (faults(4).kind === "hybrid" ? 3 : 4);
 
-test.each(TESTED_PROTOCOLS)(
+test.each(CATALOGUE)(
   "$name: a replica that was away beyond all logs fetches the state under load",
   (protocol) => {
     // Chained HotStuff waits for the late replica whenever that leads: it takes longer to get so far.

@@ -1,4 +1,5 @@
 import { type ChildProcess, fork } from "node:child_process";
+import { withScopeOfCi } from "../test-scope.ts";
 import { type PatchVariables, ROOT, SILENCE_MILLIS, withPatch } from "./patch.ts";
 import type { Edit } from "./planted-bug.ts";
 import type { TestRun } from "./verdict.ts";
@@ -43,8 +44,8 @@ export class TestRunner {
     this.#child ??= fork(`${ROOT}tools/patched-tests.mjs`, {
       cwd: ROOT,
       execArgv: [],
-      // The test that has to notice a bug must run whichever protocols the commit selects.
-      env: { ...process.env, NO_COLOR: "1", CI: "1", DESTINY_FULL_TESTS: "1" },
+      // Only what CI runs counts as noticing a bug, also when the soak has started this process.
+      env: { ...withScopeOfCi(process.env), NO_COLOR: "1", CI: "1" },
       detached: true,
       stdio: ["ignore", "ignore", "inherit", "ipc"],
     });

@@ -31,5 +31,5 @@ test("every text comes back, and its cell has no control character and begins no
     expect(JSON.parse(csvCell([text]))).toEqual([text]);
     expect(cell + csvCell([text])).not.toMatch(/(?!\n)[\p{Cc}\u202e]|(^|[;\n])[ "]*=/u);
   };
-  await fc.assert(fc.property(fc.string({ unit, maxLength: 5 }), holds), { seed: 1, numRuns: 3_000 });
+  await fc.assert(fc.property(fc.string({ unit, maxLength: 5 }), holds), { numRuns: 3_000 });
 });

@@ -15,8 +15,6 @@ import {
   VALUE_BYTES_MAX,
 } from "./key-value.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 test("put, get and delete", () => {

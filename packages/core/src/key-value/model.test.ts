@@ -282,7 +282,7 @@ test("results and events equal those of a plain map, with transactions, leases, 
       expect(store.service.state.size).toBe(model.keys.size);
     },
   );
-  await fc.assert(history, { seed: 1, numRuns: 120 });
+  await fc.assert(history, { numRuns: 120 });
 });
 
 function etcdOperation(...success: EtcdStep[]): Uint8Array {
@@ -327,5 +327,5 @@ test("a history changes no result or event, counts one revision for each operati
       expect(decodeEtcdResult(store.query(read))).toEqual(expected);
     }
   });
-  await fc.assert(history, { seed: 2, numRuns: 60 });
+  await fc.assert(history, { numRuns: 60 });
 });

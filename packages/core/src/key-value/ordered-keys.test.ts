@@ -49,7 +49,7 @@ test("the tree lists what a sorted array lists while it grows and shrinks, and l
     // Only the entry that names the root may remain.
     expect([...tree.entries()].length).toBeLessThanOrEqual(1);
   });
-  await fc.assert(history, { seed: 1, numRuns: 40 });
+  await fc.assert(history, { numRuns: 40 });
 });
 
 test("adding and taking many keys at once leaves the same nodes as one key at a time", async () => {
@@ -68,7 +68,7 @@ test("adding and taking many keys at once leaves the same nodes as one key at a 
     }
     expect(batched.dump()).toEqual(single.dump());
   });
-  await fc.assert(history, { seed: 1, numRuns: 15 });
+  await fc.assert(history, { numRuns: 15 });
 });
 
 function addToBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[]): void {

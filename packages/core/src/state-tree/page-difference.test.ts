@@ -3,8 +3,6 @@ import { expect, test } from "vitest";
 import { changed as changedPage, EMPTY_PAGE, findEntry, withEntry } from "./page-bytes.ts";
 import { differenceOf, withDifference } from "./page-difference.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const key = (number: number): Uint8Array => Uint8Array.of(4, number);
 
 /** Sets a key's value, or removes the key. */

@@ -8,7 +8,7 @@ import { type EntryProof, proofOf, verifyProof } from "./proof.ts";
 import { Sealing } from "./sealing.ts";
 import { StateTree } from "./state-tree.ts";
 
-fc.configureGlobal({ seed: 1, numRuns: 200 });
+const RUNS = { numRuns: 200 };
 
 const hash = (bytes: Uint8Array): string => hashOf("sha256", bytes, "binary");
 const keyOf = (i: number): Uint8Array => new TextEncoder().encode(`${i % 7} account ${i}`);
@@ -27,6 +27,7 @@ test("a proof shows the value of a key, or that there is none", async () => {
       const value = verifyProof(proofOf(nodes, branch, keyOf(i)), keyOf(i), { root, hash });
       expect(value?.[0]).toBe(i < 3_000 ? i % 256 : undefined);
     }),
+    RUNS,
   );
 });
 
@@ -51,5 +52,6 @@ test("a proof of another key, of another tree, or with a changed byte shows noth
         expect(() => verify({ branches, page })).toThrow(DecodeError);
       },
     ),
+    RUNS,
   );
 });

@@ -11,7 +11,7 @@ import { PAGE_BYTES_MAX } from "./page-fit.ts";
 import { Sealing } from "./sealing.ts";
 import { pagesOf, StateTree } from "./state-tree.ts";
 
-fc.configureGlobal({ seed: 1, numRuns: 50 });
+const RUNS = { numRuns: 50 };
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
@@ -82,6 +82,7 @@ test("is a map", async () => {
       }
       expect(contentOf(tree)).toEqual(listOf(twin));
     }),
+    RUNS,
   );
 });
 
@@ -99,6 +100,7 @@ test("the tree's shape depends on its entries, and not on the order of changes",
       for (const [hex, bytes] of [...twin].reverse()) again.put(Buffer.from(hex, "hex"), bytes);
       expect(seal(again, others).digest).toBe(seal(tree, nodes).digest);
     }),
+    RUNS,
   );
 });
 
@@ -113,6 +115,7 @@ test("pages hold what fits, and two neighbours never what would fit into one", a
         expect(bytes.length <= PAGE_BYTES_MAX || [...entriesOf(bytes)].length === 1).toBe(true);
       }
     }),
+    RUNS,
   );
 });
 
@@ -130,6 +133,7 @@ test("an old root stays what it was", async () => {
       old.adopt(root);
       expect(contentOf(old)).toEqual(listOf(then));
     }),
+    RUNS,
   );
 });
 
@@ -145,6 +149,7 @@ test("the entries whose keys begin with a byte are found without the others", as
         expect(listOf(found)).toEqual(listOf(expected));
       }
     }),
+    RUNS,
   );
 });
 
@@ -260,6 +265,7 @@ test("a checkpoint stays readable while later pages take the buffers of its page
       play(tree, twin, more);
       expect([contentOf(older), contentOf(tree)]).toEqual([saved, listOf(twin)]);
     }),
+    RUNS,
   );
 });
 

@@ -22,8 +22,6 @@ import { PROTOCOL_VERSION } from "./statement.ts";
 import { type Hash, Value } from "./value.ts";
 import { Writer } from "./writer.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const { MessageKind } = messages;
 const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary");
 

@@ -5,8 +5,6 @@ import { requestLeaf, resultLeaf, rootOfReply } from "./clients/reply.ts";
 import { MerkleTree, merkleRoot, PATH_MAX, rootFromPath } from "./merkle.ts";
 import type { Hash } from "./value.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const sha256 = (text: string): string => createHash("sha256").update(text, "latin1").digest("binary");
 const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary");
 const leavesOf = (count: number): string[] =>

@@ -4,8 +4,6 @@ import { InvariantViolation } from "../kernel/invariant.ts";
 import { DecodeError, fromDigest, Reader, toDigest } from "./reader.ts";
 import { Writer } from "./writer.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const digest = fc.uint8Array({ minLength: 32, maxLength: 32 }).map(toDigest);
 /** A field: how it is written, and how it is read back. */
 const field = fc.oneof(

@@ -3,8 +3,6 @@ import { expect, test } from "vitest";
 import { DecodeError } from "./reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "./utf8.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const text = fc.oneof(fc.string(), fc.string({ unit: "binary", maxLength: 200 }));
 
 test("agrees with the platform's codec on every well-formed text", async () => {

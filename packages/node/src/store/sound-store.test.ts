@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { DataFile } from "./file/data-file.ts";
@@ -27,7 +26,7 @@ type Change = { readonly key: number; readonly bytes: number | null };
 
 test("no sequence of puts and removals makes a sound file count as damaged", async () => {
   const groups = fc.array(group, { minLength: 1, maxLength: 25 });
-  await fc.assert(fc.property(groups, play), { seed: 1, numRuns: IS_FULL_RUN ? 60 : 15 });
+  await fc.assert(fc.property(groups, play), { numRuns: 15 });
 });
 
 async function play(groups: readonly (readonly Change[])[]): Promise<void> {

@@ -85,7 +85,7 @@ test("for any bytes, a decoder returns a value or throws DecodeError", async () 
         expectDecodeErrorAtWorst(() => decode(bytes));
       }
     }),
-    { numRuns: 500, seed: 1 },
+    { numRuns: 500 },
   );
 });
 

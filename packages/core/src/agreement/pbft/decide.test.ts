@@ -1,3 +1,4 @@
+import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, View } from "../../kernel/ids.ts";
@@ -144,7 +145,7 @@ test.each(families)(
   "n = %i, %s: every view change admits only the value that may have been committed",
   (n, how) => {
     let committed = 0;
-    for (let seed = 1; seed <= 120; seed += 1) {
+    for (const seed of seedsFrom(1, 120)) {
       const world = new World(n, seed);
       for (let view = 0; view < 5; view += 1) {
         world.run(how);
@@ -161,7 +162,7 @@ test.each(families)(
 );
 
 test.each(families)("n = %i, %s: the view changes of all correct replicas are always enough", (n, how) => {
-  for (let seed = 1; seed <= 120; seed += 1) {
+  for (const seed of seedsFrom(1, 120)) {
     const world = new World(n, seed);
     for (let view = 0; view < 5; view += 1) {
       world.run(how);
@@ -173,7 +174,7 @@ test.each(families)("n = %i, %s: the view changes of all correct replicas are al
 
 test("with MACs or with signatures, from the same state: the same for every slot that may have been committed", () => {
   let compared = 0;
-  for (let seed = 1; seed <= 300; seed += 1) {
+  for (const seed of seedsFrom(1, 300)) {
     const world = new World(4, seed);
     for (let view = 0; view < 4; view += 1) world.run("mac");
     if (world.committed.size === 0) continue;

@@ -1,3 +1,4 @@
+import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, View } from "../../kernel/ids.ts";
@@ -101,7 +102,7 @@ test.each([
 ])("7, n = %i, c = %i: no later view decides another value for a decided slot", (n, c) => {
   const faults = FaultModel.byzantine(n, c);
   let decisions = 0;
-  for (let seed = 1; seed <= 4_000; seed += 1) {
+  for (const seed of seedsFrom(1, 4_000)) {
     const walk = new Walk(faults, seed);
     for (let view = 0; view < VIEWS; view += 1) walk.step(view);
     expect(walk.decided.size, `seed ${seed}`).toBeLessThanOrEqual(1);

@@ -1,11 +1,8 @@
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { COUNTER_MAX } from "../ids.ts";
 import { InvariantViolation } from "../invariant.ts";
 import { SlotRing } from "./slot-ring.ts";
-
-fc.configureGlobal({ seed: 1 });
 
 interface Slot {
   readonly seq: number;
@@ -71,7 +68,7 @@ test("holds what a map would hold, also far beyond 32 bits", async () => {
         pair.check(size);
       }
     }),
-    { numRuns: IS_FULL_RUN ? 300 : 50 },
+    { numRuns: 50 },
   );
 });
 

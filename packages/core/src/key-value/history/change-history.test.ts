@@ -1,5 +1,5 @@
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { present } from "../../kernel/invariant.ts";
 import { Random } from "../../kernel/random.ts";
@@ -203,7 +203,7 @@ class Comparison {
   }
 }
 
-test.each(IS_FULL_RUN ? [1, 2, 3, 4, 5, 6, 7, 8] : [1])(
+test.each(testSeeds([1, 2]))(
   "old reads and watches agree with a model across a raise, compactions, snapshots and a restore (seed %i)",
   (seed) => {
     const pair = new Comparison(seed);

@@ -9,8 +9,6 @@ import type { Collection } from "../interface/collection-types.ts";
 import type { Service } from "../interface/service.ts";
 import { collection } from "./collection.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 type Step =
   { readonly set: string; readonly value: number } | { readonly delete: string } | { readonly fail: true };
 

@@ -5,8 +5,6 @@ import { DecodeError } from "../../wire/reader.ts";
 import { MalformedOperation, type Service } from "../interface/service.ts";
 import { defineService } from "./define-service.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 const pagesOf = (service: Service): Uint8Array[] =>

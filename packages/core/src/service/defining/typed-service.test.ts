@@ -83,7 +83,7 @@ test("a command does to a collection what it does to a Map, or fails and changes
         expect(service.query(({ items }) => Object.fromEntries(items.entries()))).toEqual(model);
       }
     }),
-    { seed: 1, numRuns: 150 },
+    { numRuns: 150 },
   );
 });
 

@@ -128,7 +128,7 @@ test.each([false, true])(
           expect(new Set(objects).size, "no object is stored in two places").toBe(objects.length);
         }
       }),
-      { seed: 1, numRuns: 1_500 },
+      { numRuns: 1_500 },
     );
     for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(300);
   },

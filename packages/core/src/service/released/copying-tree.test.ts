@@ -3,8 +3,6 @@ import { expect, test } from "vitest";
 import { encodeJson } from "../values/canonical-json.ts";
 import { CopyingTree } from "./copying-tree.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 // biome-ignore lint/suspicious/noExplicitAny: a draft is whatever the author of a service says that it is.
 type Free = any;
 

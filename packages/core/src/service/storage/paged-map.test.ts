@@ -9,8 +9,6 @@ import { Writer } from "../../wire/writer.ts";
 import { MalformedOperation } from "../interface/service.ts";
 import { PagedMap } from "./paged-map.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const key = fc.oneof(

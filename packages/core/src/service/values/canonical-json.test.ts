@@ -4,8 +4,6 @@ import { DecodeError } from "../../wire/reader.ts";
 import { decodeJson, encodeJson, type Json, ownedCopy } from "./canonical-json.ts";
 import { checkData, dataOfParsed, isSameData } from "./checked-data.ts";
 
-fc.configureGlobal({ seed: 1 });
-
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const text = (bytes: Uint8Array): string => new TextDecoder().decode(bytes);
 

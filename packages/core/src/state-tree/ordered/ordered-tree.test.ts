@@ -2,7 +2,7 @@
 
 import { hash as sha } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
-import { IS_FULL_RUN } from "@destiny/testkit/test-scope";
+import { testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import type { Effect } from "../../effects/effects.ts";
 import { Port } from "../../effects/port.ts";
@@ -147,7 +147,7 @@ function expectEqual({ tree: { ordered } }: Machine, model: ReadonlyMap<string, 
   }
 }
 
-const SEEDS = Array.from({ length: IS_FULL_RUN ? 12 : 1 }, (_, at) => at + 1);
+const SEEDS = testSeeds([1]);
 
 test.each(SEEDS)("equals a sorted map whatever the cache, checkpoints and crashes, seed %i", (seed) => {
   const draw = drawsOf(seed);

@@ -24,5 +24,5 @@ test("a group holds what a map would, up to the last index and the last place", 
     expect(visited).toEqual([...model].sort(([a], [b]) => a - b));
     expect(group.size).toBe(model.size);
   });
-  await fc.assert(property, { seed: 1 });
+  await fc.assert(property);
 });

@@ -142,7 +142,7 @@ test("nested schemas accept directly only what Zod gives unchanged, with Zod's o
     fc.constantFrom(...VALUES),
     fc.array(fc.constantFrom(...WRAPPERS), { maxLength: 4 }),
   );
-  const accepted = (await fc.sample(cases, { numRuns: 2_000, seed: 1 })).filter(([schema, value, wrappers]) =>
+  const accepted = (await fc.sample(cases, { numRuns: 2_000 })).filter(([schema, value, wrappers]) =>
     accepts(...wrappers.reduce<Case>((inner, wrap) => wrap(inner), [schema, value])),
   );
   expect(accepted.length).toBeGreaterThan(100);

@@ -132,7 +132,7 @@ function expressionOf(choices: number[], kind = "E", depth = 0): string {
 }
 
 test("random expressions keep their results and the order of their effects", async () => {
-  const drawn = await fc.sample(fc.array(fc.noBias(fc.nat()), { minLength: 60 }), { seed: 8, numRuns: 400 });
+  const drawn = await fc.sample(fc.array(fc.noBias(fc.nat()), { minLength: 60 }), { numRuns: 400 });
   const bodies = drawn.map(
     (choices) => `let x = 1, y = "3"; const log = [];
     function f(...given) { log.push(this === o, ...given.map(String)); return o }

@@ -18,7 +18,7 @@ import {
   type ValidityRules,
 } from "./validity.ts";
 
-fc.configureGlobal({ seed: 1, numRuns: 300 });
+const RUNS = { numRuns: 300 };
 
 const hash: Hash = (bytes) => createHash("sha256").update(bytes).digest("binary");
 const digest = (name: string): string => hash(new TextEncoder().encode(name));
@@ -232,6 +232,7 @@ describe("a replica that does as it should, and one that hides something", () =>
       fc.property(history, (past) => {
         expect(isValidViewChange(validityRules, honest(past).viewChange, FIRST_BASE)).toBe(true);
       }),
+      RUNS,
     );
   });
 
@@ -256,6 +257,7 @@ describe("a replica that does as it should, and one that hides something", () =>
         // Dropping the only step that shows an act of view 0 is seen by the next one, which starts above it.
         expect(isValidViewChange(validityRules, lying, FIRST_BASE)).toBe(false);
       }),
+      RUNS,
     );
   });
 });

@@ -74,5 +74,5 @@ test("commands leave in order whichever others are removed, and a removed comman
     expect(kept.map(() => schedule.take().number)).toEqual(kept.map((each) => each.number));
     expect([...entries.entries()]).toEqual([]);
   });
-  await fc.assert(check, { seed: 1 });
+  await fc.assert(check);
 });
