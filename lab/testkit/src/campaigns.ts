@@ -1,70 +1,46 @@
-// The campaigns of random simulations. tests/long/campaigns.test.ts runs them, and each is a piece of `npm run test:all`.
+// The campaigns of random simulations. CI plays fixed seeds of them, and the soak draws new ones.
+import type { NamedSubject } from "@destiny/check/campaign/subject";
+import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import { PRODUCT_PROTOCOLS } from "./test-scope.ts";
 
-/** The seeds of each main campaign in a full run, and therefore before a release. */
-const MAIN_SEEDS = 100;
+type Variant = Partial<Omit<NamedSubject, "protocol">>;
 
-const TRUSTED = ["destiny", "single-linear-hybster", "dqhybster", "single-hybster"];
-const WITH_FAST_PATH = ["single-sbft", "dqsbft"];
-const UNTRUSTED = [
-  "dqpbft",
-  "single-pbft",
-  ...WITH_FAST_PATH,
-  "chained-hotstuff",
-  "rcc",
-  "rcc-sbft",
-  "mirbft",
-  "prime",
-  "dispel",
+const OF_EVERY_PROTOCOL: readonly Variant[] = [
+  { n: 4 },
+  { n: 5 },
+  { n: 7 },
+  { applications: true },
+  { changes: true },
+  { connections: true },
+  { links: true },
+  { callers: true, users: true },
 ];
-const RECOMMENDED = ["destiny", "dqpbft"];
-const OTHERS = [...TRUSTED, ...UNTRUSTED, "single-pbft-signed"].filter((name) => !RECOMMENDED.includes(name));
+const OF_THE_PRODUCT: readonly Variant[] = [{ connections: true, changes: true }, { callers: true }];
 
-/** One command line of `destiny check`. */
-export interface Campaign {
-  /** The protocol and the options, as `destiny check --protocol` takes them. */
-  readonly name: string;
-  readonly protocol: string;
-  /** The number of seeds in a full run. */
-  readonly seeds: number;
+function variantsOf(protocol: Protocol): Variant[] {
+  const variants = [...OF_EVERY_PROTOCOL];
+  if (PRODUCT_PROTOCOLS.includes(protocol)) variants.push(...OF_THE_PRODUCT);
+  if (protocol.faults(4).kind === "hybrid") variants.push({ n: 3 });
+  if (protocol.name === "destiny") variants.push({ n: 3, intruder: true, signers: "external" });
+  if (["single-sbft", "dqsbft"].includes(protocol.name)) variants.push({ n: 6, slow: 1 });
+  return variants;
 }
 
-function campaigns(protocols: readonly string[], seeds: number, ...options: string[]): Campaign[] {
-  return protocols.flatMap((protocol) =>
-    options.map((option) => ({ name: `${protocol} ${option}`, protocol, seeds })),
-  );
+/** What the campaigns of a protocol simulate. */
+export function subjectsOf(protocol: Protocol): NamedSubject[] {
+  return variantsOf(protocol).map((variant) => ({ protocol: protocol.name, n: 4, slow: 0, ...variant }));
 }
 
-const SIZES = ["--replicas 4", "--replicas 5", "--replicas 7"];
+/** The arguments with which `destiny check` simulates this subject. */
+export function argumentsOf({ protocol, n, slow, ...options }: NamedSubject): string[] {
+  const words = ["--protocol", protocol, "--replicas", `${n}`];
+  if (slow > 0) words.push("--slow", `${slow}`);
+  for (const [name, value] of Object.entries(options)) {
+    if (value === true) words.push(`--${name}`);
+    else if (typeof value === "string") words.push(`--${name}`, value);
+  }
+  return words;
+}
 
-/** All campaigns: first the main ones, and then shorter ones. */
-export const CAMPAIGNS: readonly Campaign[] = [
-  ...campaigns(TRUSTED, MAIN_SEEDS, "--replicas 3", ...SIZES),
-  ...campaigns(UNTRUSTED, MAIN_SEEDS, ...SIZES),
-  ...campaigns(
-    RECOMMENDED,
-    MAIN_SEEDS,
-    "--applications",
-    "--changes",
-    "--connections",
-    "--connections --changes",
-  ),
-  ...campaigns(["destiny"], MAIN_SEEDS, "--intruder --signers external"),
-
-  ...campaigns(["single-pbft-signed"], 100, "--replicas 4"),
-  ...campaigns(["single-pbft-signed"], 10, "--replicas 5"),
-  ...campaigns(RECOMMENDED, 40, "--users"),
-  ...campaigns(RECOMMENDED, 30, "--links"),
-  ...campaigns(OTHERS, 20, "--applications", "--changes"),
-  ...campaigns(OTHERS, 10, "--connections"),
-  ...campaigns(OTHERS, 6, "--users"),
-  ...campaigns(OTHERS, 3, "--links"),
-  ...campaigns(WITH_FAST_PATH, 10, "--replicas 6 --slow 1"),
-];
-
-/** The campaigns outside a full run, if the run covers their protocol. lab/check/src/campaign has small ones for the other options. */
-export const SHORT_CAMPAIGNS: readonly Campaign[] = [
-  ...campaigns([...RECOMMENDED, ...OTHERS], 3, "--replicas 4"),
-  ...campaigns(RECOMMENDED, 1, "--replicas 5", "--changes"),
-  ...campaigns(["destiny"], 1, "--links"),
-  ...campaigns(WITH_FAST_PATH, 1, "--replicas 6 --slow 1"),
-];
+/** All campaigns, each as the arguments of `destiny check` without `--seeds`. */
+export const CAMPAIGNS: readonly (readonly string[])[] = CATALOGUE.flatMap(subjectsOf).map(argumentsOf);

@@ -2,7 +2,8 @@ import { readdirSync, readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { describeDecision } from "../plan/describe.ts";
 import type { Plan } from "../plan/plan.ts";
-import { playPlan, playSeed, subjectOf } from "./subject.ts";
+import { playNamed } from "./play-named.ts";
+import { type NamedSubject, playPlan, subjectOf } from "./subject.ts";
 
 /**
  * Each file holds a bug that a campaign once found, and a plan. A stored plan stays the same when the way to
@@ -25,21 +26,30 @@ test.each(STORED)("%s: %s", (_name, _bug, plan) => {
   expect(playPlan(subject, plan).finding).toBeNull();
 });
 
-test("a former member's vote is ignored also if it was sent while its receiver was down", () => {
-  const subject = subjectOf({ protocol: "rcc", n: 4, slow: 0, changes: true });
-  expect(playSeed(subject, 288_570_000).finding).toBeNull();
-});
+/** Seeds that a campaign once failed. Each says what must hold. */
+const SEEDS: readonly [string, Omit<NamedSubject, "slow"> & { readonly slow?: number }, number][] = [
+  [
+    "a former member's vote is ignored also if it was sent while its receiver was down",
+    { protocol: "rcc", n: 4, changes: true },
+    288_570_000,
+  ],
+  [
+    "the model takes the readings of a round that trims after a raise for no client's requests",
+    { protocol: "destiny", n: 4, changes: true, connections: true },
+    560_399_071,
+  ],
+  [
+    "what a Byzantine replica sends late to a guest reaches no client",
+    { protocol: "dqpbft", n: 4, changes: true, connections: true },
+    560_399_051,
+  ],
+  [
+    "S14 counts records above the requested watermark, which may wait for the disk after a pause",
+    { protocol: "mirbft", n: 5 },
+    136,
+  ],
+];
 
-test("the model takes the readings of a round that trims after a raise for no client's requests", () => {
-  const subject = subjectOf({ protocol: "destiny", n: 4, slow: 0, changes: true, connections: true });
-  expect(playSeed(subject, 560_399_071).finding).toBeNull();
-});
-
-test("what a Byzantine replica sends late to a guest reaches no client", () => {
-  const subject = subjectOf({ protocol: "dqpbft", n: 4, slow: 0, changes: true, connections: true });
-  expect(playSeed(subject, 560_399_051).finding).toBeNull();
-});
-
-test("S14 counts records above the requested watermark, which may wait for the disk after a pause", () => {
-  expect(playSeed(subjectOf({ protocol: "mirbft", n: 5, slow: 0 }), 136).finding).toBeNull();
+test.each(SEEDS)("%s", async (_, subject, seed) => {
+  expect((await playNamed({ slow: 0, ...subject }, seed)).finding).toBeNull();
 });

@@ -1,14 +1,14 @@
 import type { Finding } from "../run/run.ts";
 import type { Tally } from "../run/tally.ts";
-import { type NamedSubject, playSeed, subjectOf } from "./subject.ts";
+import { playNamed } from "./play-named.ts";
+import type { NamedSubject } from "./subject.ts";
 
 // A process of a campaign: plays one seed after the other.
 process.on("message", (work: ToWorker) => void play(work));
 process.on("disconnect", () => process.exit());
 
 async function play({ seed, ...named }: ToWorker): Promise<void> {
-  const player = named.callers === true ? (await import("./callers-campaign.ts")).playCallers : playSeed;
-  const { finding, tally } = await player(subjectOf(named), seed);
+  const { finding, tally } = await playNamed(named, seed);
   const result: PlayedSeed = { seed, finding, tally: { counts: tally.counts, faults: tally.faults } };
   process.send?.(result);
 }

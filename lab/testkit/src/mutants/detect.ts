@@ -1,8 +1,8 @@
 import { runCampaign, type Seeds } from "@destiny/check/campaign/campaign";
-import { variantOf } from "@destiny/check/campaign/subject";
 import type { Finding as OracleFinding } from "@destiny/check/run/run";
 import { SILENCE_MILLIS, withPatch } from "./patch.ts";
 import { type Edit, editsOf, type PlantedBug } from "./planted-bug.ts";
+import { simulationOf } from "./seeds.ts";
 import type { TestRunner } from "./test-runner.ts";
 import { assertHealthy, failureIn, type TestRun } from "./verdict.ts";
 
@@ -20,8 +20,9 @@ export interface DetectOptions {
   readonly runner: TestRunner;
   /** All bugs of this run: the healthy sources run the tests of one file together. */
   readonly bugs: readonly PlantedBug[];
+  /** The seeds from 1 to this one are searched if the recorded seed does not notice the bug. */
   readonly seedsMax: number;
-  /** The seed that noticed the bug last time, which is tried first. */
+  /** The seed that CI plays for the bug, which is tried first. */
   readonly recordedSeed: number | undefined;
   /** Told of every seed that was played with the bug. */
   readonly played: (seed: number) => void;
@@ -46,10 +47,10 @@ export async function detect(bug: PlantedBug, options: DetectOptions): Promise<F
 type Found = Pick<Finding, "noticed" | "seed">;
 
 async function simulate(bug: PlantedBug, options: DetectOptions): Promise<Found> {
-  const { seedsMax, recordedSeed = 1 } = options;
-  const isWorthTrying = recordedSeed > 1 && recordedSeed <= seedsMax;
-  const again = isWorthTrying ? await search(bug, recordedSeed, recordedSeed, options) : null;
-  return again ?? (await search(bug, 1, seedsMax, options)) ?? { noticed: null, seed: seedsMax };
+  const { seedsMax, recordedSeed } = options;
+  const again = recordedSeed === undefined ? null : await search(bug, recordedSeed, recordedSeed, options);
+  const last = seedsMax === 0 ? (recordedSeed ?? null) : seedsMax;
+  return again ?? (await search(bug, 1, seedsMax, options)) ?? { noticed: null, seed: last };
 }
 
 /** The first seed of a range that fails with the bug and passes without it. */
@@ -63,7 +64,7 @@ async function search(
     const objection = await firstObjection(editsOf(bug), bug, { first, last }, options.played);
     if (objection === null) break;
     const { seed } = objection;
-    const key = `${bug.protocol} ${bug.replicas} ${bug.applications} ${bug.changes} ${bug.connections} ${bug.links} ${bug.callers} ${bug.users} ${seed}`;
+    const key = JSON.stringify([simulationOf(bug), seed]);
     const byAnyOracle = { ...bug, oracle: undefined };
     const healthy = await shared(healthySeeds, key, () =>
       firstObjection([], byAnyOracle, { first: seed, last: seed }),
@@ -106,22 +107,11 @@ interface Objection {
  */
 function firstObjection(
   edits: readonly Edit[],
-  bug: Pick<
-    PlantedBug,
-    | "protocol"
-    | "replicas"
-    | "applications"
-    | "changes"
-    | "connections"
-    | "links"
-    | "callers"
-    | "users"
-    | "oracle"
-  >,
+  bug: PlantedBug,
   seeds: Seeds,
   played: (seed: number) => void = () => undefined,
 ): Promise<Objection | null> {
-  const { protocol, replicas: n, oracle = "" } = bug;
+  const { oracle = "" } = bug;
   const stopsAt = (finding: OracleFinding): boolean => finding.oracle.startsWith(oracle);
   return withPatch(edits, async (env) => {
     const hang = new AbortController();
@@ -130,7 +120,7 @@ function firstObjection(
       watchdog.refresh();
       played(seeds.first + done - 1);
     };
-    const subject = { protocol, n, slow: 0, ...variantOf(bug) };
+    const subject = simulationOf(bug);
     const campaign = runCampaign({ ...subject, seeds, jobs: 1, signal: hang.signal, onSeed, stopsAt, env });
     const { failures } = await campaign.finally(() => clearTimeout(watchdog));
     const last = failures.at(-1);

@@ -1,63 +1,62 @@
-import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { replaceFile } from "@destiny/system/files/replace-file";
 import { PLANTED_BUGS } from "./catalogue.ts";
 import { detect, type Finding } from "./detect.ts";
-import { describeFinding, FindingsPage } from "./findings-page.ts";
-import { misfitOf } from "./fit.ts";
+import { gapInCi, misfitOf } from "./fit.ts";
 import { ROOT } from "./patch.ts";
 import type { PlantedBug } from "./planted-bug.ts";
+import { recordedSeeds, recordSeed } from "./seeds.ts";
 import { TestRunner } from "./test-runner.ts";
 
-const USAGE = `npm run mutants -- [--fit] [--only ID[,ID...]] [--by WHAT] [--seeds N] [--jobs N] [--simulate] [--write FILE [--new]]
+const USAGE = `npm run mutants -- [--list | --fit] [--only ID[,ID...]] [--by WHAT] [--jobs N] [--write [--seeds N]]
 
-Checks that the bugs fit the sources. Then plants one after the other, each in a process of its own, and looks whether it is noticed.
-  --fit       only check that the bugs fit the sources
-  --only      these bugs, or those whose id begins so
-  --by        those that this has to notice: simulation or test
-  --seeds     random simulations at most, 2000 if absent
-  --jobs      bugs looked for at the same time
-  --simulate  by the random simulation, also those bugs that a test is for
-  --write     a page with the table, as Markdown, written after each bug; bugs that are not looked for keep their rows. Also updates seeds.json
-  --new       only bugs that the page does not list as noticed: this continues an interrupted run
+Plants one bug after the other, each in a process of its own, and looks whether its test or seed in CI notices it.
+  --list   only print the ids of the bugs
+  --fit    only check that each bug fits the sources, and has a test or seed that CI runs
+  --only   these bugs. A word that is no id stands for all ids that begin so
+  --by     only the bugs that this has to notice: simulation or test
+  --jobs   bugs looked for at the same time
+  --write  search a seed for each bug that has no test and no seed that notices it, and write it to seeds.json
+  --seeds  the last seed of that search, 2000 if absent
+
+Ends with status 1 if a bug was missed, and 2 if a bug does not fit or its run was inconclusive.
 `;
+const REASON_LENGTH_MAX = 110;
 
 const { values } = parseArgs({
   options: {
+    list: { type: "boolean", default: false },
     fit: { type: "boolean", default: false },
     only: { type: "string" },
     by: { type: "string" },
-    seeds: { type: "string", default: "2000" },
     jobs: { type: "string", default: `${availableParallelism()}` },
-    simulate: { type: "boolean", default: false },
-    write: { type: "string" },
-    new: { type: "boolean", default: false },
+    write: { type: "boolean", default: false },
+    seeds: { type: "string", default: "2000" },
     help: { type: "boolean", default: false },
   },
 });
 
-const SEEDS_FILE = `${ROOT}lab/testkit/src/mutants/seeds.json`;
-/** The seed with which a simulation last noticed each bug. That seed is tried first. */
-const recordedSeeds: Record<string, number> = JSON.parse(readFileSync(SEEDS_FILE, "utf8"));
-const page = values.write === undefined ? null : new FindingsPage(resolve(ROOT, values.write));
+const SEEDS = recordedSeeds();
 
-function chosen(): PlantedBug[] {
-  const prefixes = values.only?.split(",");
-  const bugs = PLANTED_BUGS.filter(({ id, test }) => {
-    if (values.new && page?.isNoticed(id)) return false;
-    const by = test === undefined ? "simulation" : "test";
-    return (prefixes?.some((prefix) => id.startsWith(prefix)) ?? true) && (values.by ?? by) === by;
-  });
-  return values.simulate ? bugs.map(({ test: _, ...bug }) => bug) : bugs;
+function named(word: string): readonly PlantedBug[] {
+  const exact = PLANTED_BUGS.filter(({ id }) => id === word);
+  return exact.length > 0 ? exact : PLANTED_BUGS.filter(({ id }) => id.startsWith(word));
 }
 
-/** Names the bugs that do not fit the sources, and says whether all fit. */
+function chosen(): PlantedBug[] {
+  const bugs = new Set(values.only?.split(",").flatMap(named) ?? PLANTED_BUGS);
+  return [...bugs].filter(({ test }) => {
+    const by = test === undefined ? "simulation" : "test";
+    return (values.by ?? by) === by;
+  });
+}
+
+/** Names the bugs that do not fit the sources or CI, and says whether all fit. */
 function checkFit(bugs: readonly PlantedBug[]): boolean {
   const misfits = bugs.flatMap((bug) => {
-    const reason = misfitOf(bug, ROOT);
+    const isSearched = values.write && bug.test === undefined;
+    const reason = misfitOf(bug, ROOT) ?? (isSearched ? null : gapInCi(bug, SEEDS[bug.id], ROOT));
     return reason === null ? [] : [`? ${bug.id}: ${reason}\n`];
   });
   process.stdout.write(
@@ -66,10 +65,12 @@ function checkFit(bugs: readonly PlantedBug[]): boolean {
   return misfits.length === 0;
 }
 
-function recordSeed({ bug, noticed, seed }: Finding): void {
-  if (noticed === null || typeof seed !== "number") return;
-  recordedSeeds[bug.id] = seed;
-  replaceFile(SEEDS_FILE, `${JSON.stringify(recordedSeeds, null, 2)}\n`);
+function describeFinding({ bug, noticed, seed, seconds }: Finding): string {
+  const mark = noticed === null ? "- MISSED" : "+";
+  const by = bug.test === undefined ? `seed ${seed}` : `test "${bug.test[1]}"`;
+  const [line = ""] = (noticed ?? "nothing noticed it").split("\n");
+  const reason = line.length > REASON_LENGTH_MAX ? `${line.slice(0, REASON_LENGTH_MAX)}...` : line;
+  return `${mark} ${bug.id}: ${bug.title} | ${by}, ${seconds.toFixed(1)} s | ${reason}`;
 }
 
 /** Looks for one bug, and says whether it was noticed. A bug whose run is inconclusive has no finding. */
@@ -83,16 +84,15 @@ async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: Tes
     process.stderr.write(`  ${protocol}, n = ${replicas}, seed ${seed}: fails without the bug too\n`);
   };
   try {
-    const seeds = { seedsMax: Number(values.seeds), recordedSeed: recordedSeeds[id] };
+    const seeds = { seedsMax: values.write ? Number(values.seeds) : 0, recordedSeed: SEEDS[id] };
     const finding = await detect(bug, { runner, bugs, ...seeds, played, sick });
-    page?.record(finding);
-    if (page !== null) recordSeed(finding);
+    const { noticed, seed } = finding;
+    if (noticed !== null && seed !== null && seed !== SEEDS[id]) recordSeed(id, seed);
     process.stdout.write(`${describeFinding(finding)}\n`);
-    if (finding.noticed === null) process.exitCode ??= 1;
-    return finding.noticed !== null;
+    if (noticed === null) process.exitCode ??= 1;
+    return noticed !== null;
   } catch (error) {
     process.exitCode = 2;
-    page?.forget(id);
     process.stdout.write(`? ${id}: ${errorText(error)}\n`);
     return false;
   }
@@ -101,6 +101,11 @@ async function lookFor(bug: PlantedBug, bugs: readonly PlantedBug[], runner: Tes
 async function main(): Promise<void> {
   if (values.help) return void process.stdout.write(USAGE);
   const bugs = chosen();
+  if (bugs.length === 0) {
+    process.exitCode = 2;
+    return void process.stderr.write("No planted bug matches. --list prints all ids.\n");
+  }
+  if (values.list) return void process.stdout.write(bugs.map(({ id }) => `${id}\n`).join(""));
   if (!checkFit(bugs)) process.exitCode = 2;
   if (values.fit || process.exitCode === 2) return;
 

@@ -36,7 +36,7 @@ export interface PlantedBug extends Edit {
   /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
   readonly oracle?: OracleName | undefined;
   /**
-   * The unit test that has to notice it: its file, from the top of the checkout, and the beginning of its name. The random
+   * The unit test that has to notice it: its file, from the top of the checkout, and a part of its name. The random
    * simulation has to if absent.
    */
   readonly test?: readonly [file: string, name: string];

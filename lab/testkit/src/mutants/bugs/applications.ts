@@ -57,7 +57,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: BATCH_CLOCK,
     find: "byHost.set(request.client,",
     replace: "byHost.set(request.digest,",
-    test: ["lab/testkit/src/time/batch-time.test.ts", "a second reading of the same host"],
+    test: ["lab/testkit/src/time/batch-time.test.ts", "of the same host"],
   },
   "applications-time-back": {
     title: "lets the time follow clocks back by up to a second",

@@ -13,7 +13,7 @@ const source = "adr/signer.md";
 /** A bug in which the digest that administrators sign leaves out one field. */
 function leavesOut(field: string, find: string) {
   const title = `an approval of a signer does not name the ${field}`;
-  return { title, source, file: ADMISSION, find, test: [RULES, `approvals for another ${field}`] } as const;
+  return { title, source, file: ADMISSION, find, test: [RULES, field] } as const;
 }
 
 /** The approval of external signers. */
@@ -40,14 +40,14 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: MEMBERSHIP,
     find: "if (approved === null || administrators === undefined) return false;",
     replace: "if (approved === null || administrators === undefined) return true;",
-    test: [RULES, "an external signer is refused with no approvals"],
+    test: [RULES, "no approvals"],
   },
   "signer-approval-any-digest": {
     title: "does not compare the approved digest with the admission",
     source,
     file: MEMBERSHIP,
     find: "approved.digest === digest && ",
-    test: [RULES, "approvals for another identity key"],
+    test: [RULES, "identity key"],
   },
   "signer-approver-twice": {
     title: "counts one administrator's approval twice",
@@ -55,14 +55,14 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: APPROVAL,
     find: "return approvers.size >= threshold;",
     replace: "return approvers.size > 0 && valid.length >= threshold;",
-    test: [RULES, "an external signer is refused with one approver twice"],
+    test: [RULES, "one approver twice"],
   },
   "signer-approver-anybody": {
     title: "counts the approval of a key that is no administrator's",
     source,
     file: APPROVAL,
     find: ".filter((key) => keys.includes(key))",
-    test: [RULES, "an external signer is refused with a host's key"],
+    test: [RULES, "a host's key"],
   },
   "signer-approval-unsigned": {
     title: "counts an approval with a false signature",
@@ -70,7 +70,7 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: APPROVAL,
     find: "approval.valid === true",
     replace: "approval.valid !== null",
-    test: [RULES, "an external signer is refused with a false signature"],
+    test: [RULES, "a false signature"],
   },
   "signer-approval-of-a-change": {
     title: "takes the approval of a change for that of a signer",
@@ -78,7 +78,7 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CLIENT_CHECKS,
     find: "return signerApprovalStatement(",
     replace: "return approvalStatement(",
-    test: [RULES, "an external signer is refused with approvals of a change"],
+    test: [RULES, "approvals of a change"],
   },
   "signer-approvals-unchecked": {
     title: "verifies no approvals once the attestation has a verdict",

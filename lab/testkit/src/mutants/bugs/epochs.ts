@@ -161,7 +161,7 @@ const TESTED = plant("destiny", 3, {
     file: "packages/client/src/epochs/epoch-chain.ts",
     find: "Checks(checks, this.current)",
     replace: "Checks(checks, readNextDescription(handover))",
-    test: ["packages/client/src/epochs/epoch-chain.test.ts", "a handover with the keys that it names itself"],
+    test: ["packages/client/src/epochs/epoch-chain.test.ts", "the keys that it names itself"],
   },
   "epoch-link-outlives": {
     title: "greets with the cluster's identity in every epoch: frames of an ended epoch count in the next",

@@ -76,7 +76,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: `${REPLICA}/live-feeds.ts`,
     find: "if (this.#options.readerOf(feed.client) === null) this.#refuse(feed);",
     replace: "if (false) this.#refuse(feed);",
-    test: [`${REPLICA}/audiences.test.ts`, "when bob is revoked"],
+    test: [`${REPLICA}/audiences.test.ts`, "is revoked, the shared run goes on"],
   },
   "live-f-pushes-suffice": {
     title: "shows a result that f replicas have pushed",

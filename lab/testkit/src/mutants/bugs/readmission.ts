@@ -82,7 +82,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     file: MEMBERSHIP,
     find: "if (valid !== true || this.hostOf(key) !== replica ||",
     replace: "if (valid !== true || this.hostOf(key) === undefined ||",
-    test: [MEMBERSHIP_TEST, "an admission that is signed by another host"],
+    test: [MEMBERSHIP_TEST, "signed by another host"],
   },
   "readmission-revives": {
     title: "admits an identity that was admitted before",

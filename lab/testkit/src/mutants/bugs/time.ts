@@ -35,7 +35,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: AGREED_TIME,
     find: "this.#now = Math.max(this.#now, agreed.clock);",
     replace: "this.#now = agreed.clock;",
-    test: [CLUSTERS, "the time of a round does not go back"],
+    test: [CLUSTERS, "does not go back when all clocks do"],
   },
   "time-goes-back-in-batch": {
     title: "lets the time follow a batch whose clocks were set back",
@@ -43,7 +43,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: AGREED_TIME,
     find: "this.#now = Math.max(this.#now, clock);",
     replace: "this.#now = clock;",
-    test: [CLUSTERS, "the time of a batch does not go back"],
+    test: [CLUSTERS, "does not go back when all clocks do"],
   },
   "time-of-running-round": {
     title: "gives a request the time of a round whose readings may be older than the request",
@@ -177,6 +177,6 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/replica/reads/read-collector.ts",
     find: "return this.#options.port.report(from, Misbehaviour.WrongResult);",
     replace: "return this.#endCollection(collection, null);",
-    test: ["lab/testkit/src/certified-reads.test.ts", "a peer's wrong-result is counted"],
+    test: ["lab/testkit/src/certified-reads.test.ts", "is counted, and the other peer's share serves"],
   },
 }).map((bug) => ({ ...bug, applications: true }));

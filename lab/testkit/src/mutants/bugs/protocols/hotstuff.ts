@@ -157,7 +157,10 @@ export const HOTSTUFF_BUGS: readonly PlantedBug[] = plant("chained-hotstuff", 4,
     file: CHAIN,
     find: "this.#belowRoot.get(digest)",
     replace: "undefined",
-    test: ["lab/testkit/src/faults/unstable-checkpoint.test.ts", "chained-hotstuff"],
+    test: [
+      "lab/testkit/src/faults/unstable-checkpoint.test.ts",
+      "chained-hotstuff: a needed replica catches up",
+    ],
   },
   "hotstuff-long-fetch-restarted": {
     title: "begins the fetch of a long gap anew with each certificate",
