@@ -31,7 +31,7 @@ test("an upload outlasts the time limit of other requests", async () => {
     return { sent, status: once(sent, "response").then(([response]) => response.resume().statusCode) };
   };
   const upload = begin("/upload");
-  await expect.poll(() => allowed.mock.calls, { timeout: 10_000 }).toHaveLength(1);
+  await expect.poll(() => allowed.mock.calls).toHaveLength(1);
   expect(await begin("/other").status).toBe(408);
   upload.sent.end();
   expect(await upload.status).toBe(200);

@@ -59,7 +59,7 @@ function read(contents: Contents = {}, demandsCertificate = true): GatewayTls {
 }
 
 function logged(part: string): Promise<void> {
-  return vi.waitFor(() => expect(log).toContain(part), { timeout: 20_000, interval: 2 });
+  return vi.waitFor(() => expect(log).toContain(part), { timeout: 60_000, interval: 2 });
 }
 
 function reload(contents: Contents, message: string): Promise<void> {

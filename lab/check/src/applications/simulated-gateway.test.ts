@@ -49,7 +49,6 @@ test.each([
     ])
       expect(tally.get(count), count).toBeGreaterThan(3);
   },
-  60_000,
 );
 
 test("a read does not use an earlier barrier that a replica executed just before it was cut off", () => {
@@ -70,7 +69,7 @@ test("a read does not use an earlier barrier that a replica executed just before
   const { finding, tally } = run({ plan, protocol: subject.protocol });
   expect(finding).toBeNull();
   expect(tally.get("linearizable reads: answered")).toBeGreaterThan(12);
-}, 60_000);
+});
 
 const ROUNDS = 8;
 const ROUND = 3 * SECOND;
@@ -121,9 +120,9 @@ function expectFreshReads(trouble: (at: number) => Decision): void {
 test("a poll does not end with the answer of a liar who hides a write, while the only other witness is cut off", () => {
   const cut = { kind: "partition", shape: "one-way", blocked: [[0, CUT_OFF]], flapMicros: 0 } as const;
   expectFreshReads((from) => ({ ...cut, from, until: from + SECOND / 10 }));
-}, 60_000);
+});
 
 test("a poll does not believe the only correct witness of a write, if that witness has restarted since", () => {
   const boundary = { effect: "reply", count: 1, side: "after" } as const;
   expectFreshReads((at) => ({ kind: "crash", replica: 0, at, boundary, downMicros: 100, kept: 0 }));
-}, 60_000);
+});

@@ -1,14 +1,12 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { TESTED_PROTOCOLS, testSeeds } from "@destiny/testkit/test-scope";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
 import { encodeKeyed, readOperation, Tag } from "../plan/operations.ts";
 import type { RunResult } from "../run/run.ts";
 import { CLIENT_BEHAVIOUR_NAMES } from "./catalogue.ts";
-
-vi.setConfig({ testTimeout: 120_000 });
 
 const SEEDS = testSeeds([1]);
 

@@ -46,18 +46,14 @@ async function watched(protocol: string, n: number) {
 test.each([
   { protocol: "dqpbft", n: 4 },
   { protocol: "destiny", n: 5 },
-])(
-  "$protocol: over 100 ms links, an event comes with the reply to its put",
-  async ({ protocol, n }) => {
-    const { timing, put, lag } = await watched(protocol, n);
-    expect(await lag()).toBeLessThan(15);
-    await timing.run(11_000_000);
-    expect(await lag(), "after a long wait").toBeLessThan(15);
-    for (let i = 0; i < 70; i += 1) void pause(timing, 20 * i).then(() => put(Buffer.from(`k/${i}`)));
-    expect(await lag(), "beside 50 watched puts a second").toBeLessThan(15);
-  },
-  60_000,
-);
+])("$protocol: over 100 ms links, an event comes with the reply to its put", async ({ protocol, n }) => {
+  const { timing, put, lag } = await watched(protocol, n);
+  expect(await lag()).toBeLessThan(15);
+  await timing.run(11_000_000);
+  expect(await lag(), "after a long wait").toBeLessThan(15);
+  for (let i = 0; i < 70; i += 1) void pause(timing, 20 * i).then(() => put(Buffer.from(`k/${i}`)));
+  expect(await lag(), "beside 50 watched puts a second").toBeLessThan(15);
+});
 
 test("the calls of etcd3's lock and unlock take three agreements", async () => {
   const sites = new Sites(subjectOf({ protocol: "dqpbft", n: 4, slow: 0 }).protocol, 4);

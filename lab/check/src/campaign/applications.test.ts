@@ -26,7 +26,7 @@ test("a small campaign with applications shows no violation, and has seen all th
     tally.merge(result.tally);
   }
   expect(missingInApplications(tally)).toEqual([]);
-}, 180_000);
+});
 
 test("the model follows a request of 4,096 commands through its turns", () => {
   const subject = subjectOf({ protocol: "destiny", n: 4, slow: 0, applications: true });

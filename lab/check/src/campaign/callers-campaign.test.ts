@@ -18,7 +18,7 @@ test("callers are told only the truth under faults, lies and changes, and a seed
   for (let seed = 1; seed <= SEEDS_MAX && missingInCallers(hybrid.tally).length > 0; seed += 1)
     hybrid.tally.merge((await playCallers(DESTINY, seed)).tally);
   expect(missingInCallers(hybrid.tally)).toEqual([]);
-}, 180_000);
+});
 
 test("collections move into the ordered tree under faults and lies, and a replica fetches that tree", async () => {
   const all = new Tally();
@@ -28,4 +28,4 @@ test("collections move into the ordered tree under faults and lies, and a replic
     all.merge(tally);
   }
   expect(["moved tables", "state transfers"].filter((count) => all.get(count) === 0)).toEqual([]);
-}, 180_000);
+});

@@ -25,7 +25,7 @@ test("the canary: a protocol that lets one replica forget an entry now and then 
   expect(decisions.length).toBeLessThan(decisionsDrawn / 2);
   expect(plan.n).toBe(3);
   expect(plan.homes.length).toBeLessThanOrEqual(2);
-}, 120_000);
+});
 
 /** Replica 1 does not execute every fifth slot. */
 function forgetful(ordering: OrderingProtocol): OrderingProtocol {

@@ -24,7 +24,7 @@ test("a small campaign with connections, with and without sessions, shows no vio
   expect(missingInConnections(tally)).toEqual([]);
   const levels = SEEDS.map((seed) => planOf(DESTINY, seed).parameters.featureLevel);
   expect(new Set(levels)).toEqual(new Set([4, undefined]));
-}, 180_000);
+});
 
 test("plans with connections stay within f, and have a line for each decision", () => {
   for (let seed = 1; seed <= 50; seed += 1) {

@@ -6,7 +6,7 @@ test("a cluster that begins at feature level 3 and is raised shows no violation"
   const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0, changes: true });
   expect(planOf(subject, 71).parameters.featureLevel).toBe(3);
   expect(playSeed(subject, 71).finding).toBeNull();
-}, 180_000);
+});
 
 test("plans with changes begin at the newest level, and at the level of the last release", () => {
   const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0, changes: true });
@@ -21,4 +21,4 @@ test("the model follows leases from feature level 4 through a raise", () => {
   expect([plan.applications, plan.parameters.featureLevel]).toEqual([true, 4]);
   const decisions = plan.decisions.filter(({ kind }) => kind === "command" || kind === "change");
   expect(playPlan(subject, { ...plan, decisions }).finding).toBeNull();
-}, 180_000);
+});

@@ -59,4 +59,4 @@ test("replicas agree on a module's variable in the realm, under faults, lies and
     if (transfers > 0) break;
   }
   expect(transfers).toBeGreaterThan(0);
-}, 900_000);
+});

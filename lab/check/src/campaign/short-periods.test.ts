@@ -11,5 +11,4 @@ test.each(TESTED_PROTOCOLS.flatMap((protocol) => testSeeds([3]).map((seed) => ({
     const parameters = { ...plan.parameters, checkpointPeriod: 1 };
     expect(playPlan(subject, { ...plan, parameters }).finding).toBeNull();
   },
-  600_000,
 );

@@ -20,4 +20,4 @@ test("keys act only for their users and only until their end, under wrong clocks
     all.merge(tally);
   }
   expect(missing()).toEqual([]);
-}, 600_000);
+});

@@ -2,13 +2,11 @@ import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { GENESIS_ROSTER } from "@destiny/core/wire/members/roster";
 import { testSeeds } from "@destiny/testkit/test-scope";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import { type RunResult, run } from "../run/run.ts";
-
-vi.setConfig({ testTimeout: 120_000 });
 
 const SEEDS: readonly number[] = [0, 1, 2, 3];
 /** After it, two replicas suffice again. */

@@ -1,13 +1,11 @@
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Forward } from "@destiny/core/wire/peers/forward";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { planOf, type Subject } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import { type RunResult, run } from "../run/run.ts";
-
-vi.setConfig({ testTimeout: 120_000 });
 
 const SEEDS = [0, 1];
 

@@ -18,7 +18,6 @@ import { DELAYS } from "./simulate-links.ts";
 const N = 3;
 const PATIENT = { deadlineMillis: 120_000 };
 const GET = encodeOperation(OperationKind.Query, encodeGet("key"));
-const HANG_MILLIS = 120_000;
 
 const putOf = (value: number, bytes = 1): Uint8Array =>
   encodeOperation(OperationKind.Command, encodePut("key", new Uint8Array(bytes).fill(value)));
@@ -109,7 +108,6 @@ test.each(seedsFrom(0, 5))(
     checkGets(made);
     if (seed === 0) expect(JSON.stringify(await simulate(seed))).toBe(JSON.stringify(made));
   },
-  HANG_MILLIS,
 );
 
 test("an urgent command takes the next free place, and no lane waits until another is empty", async () => {

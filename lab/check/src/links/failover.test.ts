@@ -2,8 +2,6 @@ import { expect, test } from "vitest";
 import { subjectOf } from "../campaign/subject.ts";
 import { type LinksScenario, simulateLinks } from "./simulate-links.ts";
 
-const HANG_MILLIS = 120_000;
-
 function simulate(name: string, scenario: Partial<LinksScenario>): ReturnType<typeof simulateLinks> {
   return simulateLinks({
     protocol: subjectOf({ protocol: name, n: 4, slow: 0, links: true }).protocol,
@@ -27,7 +25,6 @@ test.each(["destiny", "dqpbft", "rcc", "mirbft"])(
   async (name) => {
     expect((await simulate(name, { kill: 0 })).longestSilenceMs).toBeLessThan(700);
   },
-  HANG_MILLIS,
 );
 
 test.each(["destiny", "dqpbft", "rcc"])(
@@ -38,20 +35,15 @@ test.each(["destiny", "dqpbft", "rcc"])(
     expect(result.ofLimit).toBeGreaterThan(0);
     expect(result.copies).toBeLessThan(1.4);
   },
-  HANG_MILLIS,
 );
 
-test(
-  "an O-primary whose link cannot carry the batches is replaced once",
-  async () => {
-    const result = await simulate("dqpbft", {
-      mbit: 8,
-      bytes: 30_000,
-      thin: { replica: 0, mbit: 2 },
-      calls: 3,
-      seconds: 7,
-    });
-    expect(result.viewChanges).toBe(1);
-  },
-  HANG_MILLIS,
-);
+test("an O-primary whose link cannot carry the batches is replaced once", async () => {
+  const result = await simulate("dqpbft", {
+    mbit: 8,
+    bytes: 30_000,
+    thin: { replica: 0, mbit: 2 },
+    calls: 3,
+    seconds: 7,
+  });
+  expect(result.viewChanges).toBe(1);
+});

@@ -3,8 +3,6 @@ import { present } from "@destiny/core/kernel/invariant";
 import { expect, test } from "vitest";
 import { simulateLinks } from "./simulate-links.ts";
 
-const HANG_MILLIS = 300_000;
-
 test.each(["mirbft", "rcc"])(
   "%s: four times the links' rate gives refusals and steady progress, for longer than a call's deadline",
   async (name) => {
@@ -27,5 +25,4 @@ test.each(["mirbft", "rcc"])(
     expect(ofLimit).toBeGreaterThan(0.6);
     expect(longestSilenceMs).toBeLessThan(4_000);
   },
-  HANG_MILLIS,
 );

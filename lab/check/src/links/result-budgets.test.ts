@@ -12,7 +12,6 @@ import { LinkedCluster } from "./linked-cluster.ts";
 import { DELAYS } from "./simulate-links.ts";
 
 const N = 3;
-const HANG_MILLIS = 120_000;
 
 const get = (key: string): Uint8Array => encodeOperation(OperationKind.Query, encodeGet(key));
 const put = (key: string, bytes = 1): Uint8Array =>
@@ -93,5 +92,4 @@ test.each(seedsFrom(0, 3))(
     );
     expect(inOrder.map((each) => executed.indexOf(each))).toEqual([...made.keys()]);
   },
-  HANG_MILLIS,
 );

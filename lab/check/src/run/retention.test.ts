@@ -3,13 +3,11 @@ import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { planOf } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
 import type { Decision } from "../plan/decisions.ts";
 import { run } from "./run.ts";
-
-vi.setConfig({ testTimeout: 120_000 });
 
 /** For one sender and one slot, a replica keeps one vote of each kind that a flooder sends. */
 const KEPT_PER_SLOT = 3;

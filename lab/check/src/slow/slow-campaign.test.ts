@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 import { SHARE_MIN, SlowCampaign } from "./slow-campaign.ts";
 import { drawSlowPlan, type SlowPlan } from "./slow-plan.ts";
 
-const HANG_MILLIS = 180_000;
 const campaign = new SlowCampaign();
 
 /** Distant replicas take the least time to simulate. */
@@ -42,24 +41,16 @@ test.each<[string, string, Partial<SlowPlan>]>([
     "a backup sends its batches only to the O-primary in time",
     { faulty: 3, victims: [1, 2], every: 1 },
   ],
-])(
-  "%s keeps its throughput and its locks when %s",
-  async (name, _, changed) => {
-    const { share, lostLocks } = await campaign.judge(planOf(name, changed));
-    expect(share).toBeGreaterThanOrEqual(SHARE_MIN);
-    expect(lostLocks).toBe(0);
-  },
-  HANG_MILLIS,
-);
+])("%s keeps its throughput and its locks when %s", async (name, _, changed) => {
+  const { share, lostLocks } = await campaign.judge(planOf(name, changed));
+  expect(share).toBeGreaterThanOrEqual(SHARE_MIN);
+  expect(lostLocks).toBe(0);
+});
 
-test(
-  "locks survive a trickling backup and a view change on full links",
-  async () => {
-    const { lostLocks } = await campaign.judge(drawSlowPlan(planOf("destiny", {}).protocol, 3, 7));
-    expect(lostLocks).toBe(0);
-  },
-  HANG_MILLIS,
-);
+test("locks survive a trickling backup and a view change on full links", async () => {
+  const { lostLocks } = await campaign.judge(drawSlowPlan(planOf("destiny", {}).protocol, 3, 7));
+  expect(lostLocks).toBe(0);
+});
 
 test("the campaign fails a single primary that stays just inside its time-outs", async () => {
   const result = await campaign.judge(planOf("single-pbft", { strategy: "delay-batches", delayMillis: 900 }));

@@ -68,5 +68,4 @@ test.each(Object.keys(FLOORS))(
     });
     expect(off.filter(([, share]) => !(Math.abs(share) <= 0.03))).toEqual([]);
   },
-  120_000,
 );

@@ -15,7 +15,6 @@ const RUNS = testSeeds([3, 2]).flatMap((seed) =>
 
 test.for(RUNS)(
   "collections agree with their model: $name, level $level, rules $rules, seed $seed",
-  { timeout: 180_000 },
   ({ name, level, rules, seed }) => {
     const seen = new StockRun(present(findProtocol(name), "a protocol"), level, seed, rules).play();
     for (const [event, count] of Object.entries(seen)) expect(count, event).toBeGreaterThan(0);

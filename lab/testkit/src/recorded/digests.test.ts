@@ -40,12 +40,8 @@ test.each([
       8: "f833fa0db7b314e9",
     },
   },
-])(
-  "a long run of $name has the states and results of the released versions",
-  ({ workload, digests }) => {
-    const run = new LongRun(workload, 1);
-    for (const [level, digest] of Object.entries(digests))
-      expect(run.epoch(Number(level)), `level ${level}`).toBe(digest);
-  },
-  60_000,
-);
+])("a long run of $name has the states and results of the released versions", ({ workload, digests }) => {
+  const run = new LongRun(workload, 1);
+  for (const [level, digest] of Object.entries(digests))
+    expect(run.epoch(Number(level)), `level ${level}`).toBe(digest);
+});

@@ -108,7 +108,7 @@ test("the steps of a large deletion change no answer, and only the last complete
   expect(followed.ask({ ...first, through: 14 })).toBe("unknown");
   expect(followed.ask({ ...first, last: store.events.length })).toBe("unknown");
   expect(pages.flatMap(({ answer }) => decodeChanges(answer))).toHaveLength(2_400);
-}, 30_000);
+});
 
 test("a client reads only the changes of the prefixes that it is granted", () => {
   const store = new StoreInMemory();

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import type { Request } from "@destiny/core/wire/clients/request";
@@ -6,7 +7,7 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica, type Script } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
-import { afterEach, expect, test, vi } from "vitest";
+import { afterEach, expect, onTestFinished, test, vi } from "vitest";
 import { ClosedError, ConnectError, DeadlineError } from "../client-errors.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import { openSocket } from "../links/open-socket.ts";
@@ -126,12 +127,22 @@ test("nobody answers: the deadline rejects, and what came too late is nothing", 
   const fakes = await replicas();
   for (const fake of fakes) fake.script = honest(fake.id, () => false);
   const client = await connectTo(fakes);
-  const begun = performance.now();
-  const error: unknown = await client.submit(Uint8Array.of(1), { deadlineMillis: 900 }).catch((each) => each);
-  expect(error).toBeInstanceOf(DeadlineError);
-  expect(String(error)).toContain("linked to 0, 1, 2");
-  expect(performance.now() - begun).toBeLessThan(3000);
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const failed = vi.fn();
+  client.submit(Uint8Array.of(1), { deadlineMillis: 2_000 }).catch(failed);
+  // The sockets are real, and get a turn of the event loop in each virtual millisecond.
+  for (let millis = 0; millis < 1_990; millis += 1) {
+    vi.advanceTimersByTime(1);
+    await nextTurn();
+  }
   expect(fakes.every((fake) => requestsAt(fake).length > 0)).toBe(true);
+  expect(failed).not.toHaveBeenCalled();
+  vi.advanceTimersByTime(20);
+  await nextTurn();
+  await nextTurn();
+  expect(failed).toHaveBeenCalledExactlyOnceWith(expect.any(DeadlineError));
+  expect(String(failed.mock.calls[0])).toContain("linked to 0, 1, 2");
 });
 
 test("an aborted submission rejects with the signal's reason, before or after it was sent", async () => {

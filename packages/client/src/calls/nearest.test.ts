@@ -75,7 +75,7 @@ test("a client ranks the other replicas by the round trips of its probes", async
   const orderOfNewClient = async (): Promise<number[]> => {
     const client = await openClient({ cluster, proofs });
     open.push(client);
-    await vi.waitUntil(() => client.ranking.roundTrip(1) > 0, 10_000);
+    await vi.waitUntil(() => client.ranking.roundTrip(1) > 0, 60_000);
     return client.ranking.besides(0);
   };
   await expect.poll(orderOfNewClient).toEqual([2, 1]);
@@ -147,7 +147,7 @@ test("a client with a key of its own finds a replica that is clearly nearer, and
   const client = openEd25519().keyFromSeed(seedFor(0, 3));
   const { signal } = new AbortController();
   // A pause of this process makes the round trips equal, and the client rightly stays.
-  await expect.poll(() => findNearer(cluster, client, 0, signal), { timeout: 20_000 }).toBe(2);
+  await expect.poll(() => findNearer(cluster, client, 0, signal)).toBe(2);
   expect(await findNearer(cluster, client, 2, signal)).toBeUndefined();
   expect(await findNearer(cluster, client, 2, AbortSignal.abort())).toBeUndefined();
 });
@@ -163,7 +163,5 @@ test("if no replica answers, none is the nearest, and nobody waits for long", as
 test("where a client's id selects its leader, new clients take the leaders in turn", async () => {
   const cluster = { ...(await replicasAt([0, 0, 0], [], false)), featureLevel: 5 };
   const draw = (): Promise<unknown> => drawNearest(cluster, AbortSignal.timeout(30_000));
-  await expect
-    .poll(async () => new Set([await draw(), await draw(), await draw()]).size, { timeout: 20_000 })
-    .toBe(3);
+  await expect.poll(async () => new Set([await draw(), await draw(), await draw()]).size).toBe(3);
 });

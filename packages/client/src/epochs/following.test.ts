@@ -43,7 +43,7 @@ function closed<T extends { close(): Promise<void> }>(each: T): T {
   return each;
 }
 
-const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 10_000, interval: 5 });
+const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 5 });
 const targetOf = (machine: ScriptedMachine) => ({ host: "127.0.0.1", port: machine.at(0).clientPort });
 const answerBy = (keys: EpochKeys, seq: number) => (request: Request) => keys.proven(request, seq);
 

@@ -1,11 +1,12 @@
 import { type AddressInfo, createServer, type Server, Socket } from "node:net";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { openSocket, type Target } from "./open-socket.ts";
 
 const servers: Server[] = [];
 const sockets: Socket[] = [];
 
 afterEach(() => {
+  vi.useRealTimers();
   for (const socket of sockets.splice(0)) socket.destroy();
   for (const server of servers.splice(0)) server.close();
 });
@@ -36,7 +37,11 @@ function network(port: number, delays: Readonly<Record<string, number>>) {
 }
 
 const target = { host: "replica.example.org", port: 1 };
-const signal = (): AbortSignal => AbortSignal.timeout(10_000);
+const signal = (): AbortSignal => new AbortController().signal;
+
+function useVirtualTime(): void {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+}
 
 test("a far peer is reached by its first address although the second one never answers", async () => {
   const port = await listen("127.0.0.1");
@@ -44,8 +49,10 @@ test("a far peer is reached by its first address although the second one never a
     "2001:db8::1": 600,
     "192.0.2.1": Number.POSITIVE_INFINITY,
   });
-  const socket = await openSocket(target, signal(), ways);
-  expect(socket).toBe(opened[0]);
+  useVirtualTime();
+  const attempt = openSocket(target, signal(), ways);
+  await vi.advanceTimersByTimeAsync(600);
+  expect(await attempt).toBe(opened[0]);
   expect(tried).toEqual(["2001:db8::1", "192.0.2.1"]);
   expect(opened[1]?.destroyed).toBe(true);
 });
@@ -53,16 +60,23 @@ test("a far peer is reached by its first address although the second one never a
 test("an address that leads nowhere costs a moment, not the attempt", async () => {
   const port = await listen("127.0.0.1");
   const { opened, ways } = network(port, { "2001:db8::1": Number.POSITIVE_INFINITY, "192.0.2.1": 0 });
-  const started = performance.now();
-  expect(await openSocket(target, signal(), ways)).toBe(opened[1]);
-  expect(performance.now() - started).toBeLessThan(2_000);
+  useVirtualTime();
+  const attempt = openSocket(target, signal(), ways);
+  await vi.advanceTimersByTimeAsync(300);
+  expect(opened).toHaveLength(2);
+  expect(await attempt).toBe(opened[1]);
 });
 
 test("families take turns, the system's first choice first", async () => {
   const nowhere = Number.POSITIVE_INFINITY;
   const delays = { "192.0.2.1": nowhere, "192.0.2.2": nowhere, "2001:db8::1": nowhere };
   const { tried, ways } = network(1, delays);
-  await expect(openSocket(target, AbortSignal.timeout(800), ways)).rejects.toThrow("timeout");
+  useVirtualTime();
+  const stop = new AbortController();
+  const attempt = openSocket(target, stop.signal, ways);
+  await vi.advanceTimersByTimeAsync(800);
+  stop.abort(new Error("too late"));
+  await expect(attempt).rejects.toThrow("too late");
   expect(tried).toEqual(["192.0.2.1", "2001:db8::1", "192.0.2.2"]);
 });
 

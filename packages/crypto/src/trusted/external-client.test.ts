@@ -10,7 +10,7 @@ import { drawTlsIdentity, fingerprintOfCertificate } from "@destiny/signer/conne
 import { SignerTlsServer } from "@destiny/signer/connection/tls-server";
 import { NODE_CRYPTOGRAPHY as cryptography } from "@destiny/signer/cryptography";
 import { boundKey, drawExternalKeys } from "@destiny/signer/external-keys";
-import { expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { connectExternalSigner, type ExternalSignerOptions } from "./external-client.ts";
 
 const ANY_PORT = { host: "127.0.0.1", port: 0 };
@@ -89,9 +89,10 @@ test("a foreign host and a signer that does not run are told apart", async () =>
 test("a signal ends the wait for the hello", async () => {
   const stop = new AbortController();
   const address = await startMock(tls, () => stop.abort());
-  const before = performance.now();
+  // The deadline for the hello never comes, so only the signal can end the wait.
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  onTestFinished(() => void vi.useRealTimers());
   await expect(connect(address, { signal: stop.signal })).rejects.toThrow("has not answered");
-  expect(performance.now() - before).toBeLessThan(4_000);
 });
 
 test.each(["idle", "waiting"])("a silent signer is given up by a host that is %s", async (state) => {
@@ -102,6 +103,14 @@ test.each(["idle", "waiting"])("a silent signer is given up by a host that is %s
 });
 
 test("a signer that answers is kept for longer than the limit", async () => {
-  const connection = await connect((await startSigner()).address, { answerMillis: 300 });
-  expect(await Promise.race([connection.lost, sleep(500, "not lost")])).toBe("not lost");
+  const { address } = await startSigner();
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval", "performance"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const connection = await connect(address, { answerMillis: 300 });
+  for (let millis = 0; millis < 900; millis += 100) {
+    vi.advanceTimersByTime(100);
+    // Answers come in order, so the probe has its answer by then.
+    await connection.recall();
+  }
+  expect(await Promise.race([connection.lost, "not lost"])).toBe("not lost");
 });

@@ -44,7 +44,7 @@ afterEach(() => {
 
 /** The first request of a process can take seconds on a busy machine. */
 function eventually(check: () => void): Promise<void> {
-  return vi.waitFor(check, 10_000);
+  return vi.waitFor(check, 60_000);
 }
 
 /** A gateway that says what a test has it say. */
@@ -124,7 +124,8 @@ test("a gateway that ends, or sends what is no message, is left for the next one
 async function passSeconds(seconds: number, each: () => void = () => undefined): Promise<void> {
   for (let second = 0; second < seconds; second += 1) {
     each();
-    await sleep(40);
+    // Several turns of the event loop, however late each timer is.
+    for (let turn = 0; turn < 20; turn += 1) await sleep(1);
     vi.advanceTimersByTime(1000);
   }
 }

@@ -736,14 +736,14 @@ test.each([11, 16, -5])(
     await ask("Lock/Lock", { name: b("m"), lease });
     await bed.ask("DELETE /locks/m?lease=10");
     const native = bed.ask("POST /locks/m?lease=10");
-    await expect.poll(() => waits.mock.calls.length, { timeout: 20_000 }).toBe(1);
+    await expect.poll(() => waits.mock.calls.length).toBe(1);
     await ask("Lock/Unlock", { key });
     await native;
     // The first request may have ended with 423 on a slow machine.
     expect((await bed.ask("POST /locks/m?lease=10")).body).toMatchObject({ key: "m/10" });
 
     const second = ask("Lock/Lock", { name: b("m"), lease });
-    await expect.poll(() => waits.mock.calls.length, { timeout: 20_000 }).toBe(2);
+    await expect.poll(() => waits.mock.calls.length).toBe(2);
     await bed.ask("DELETE /locks/m?lease=10");
     expect(await second).toMatchObject({ key });
     expect(await ask("KV/Range", ALL)).toMatchObject({ kvs: [{ key, lease }] });

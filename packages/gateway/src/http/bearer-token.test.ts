@@ -119,12 +119,12 @@ test("an invalid file keeps the earlier tokens, and a changed file replaces them
   token.onRevoked(TOKEN, end);
   writeFileSync(join(folder, "token"), "");
   process.emit("SIGHUP", "SIGHUP");
-  await vi.waitFor(() => expect(log.warn).toHaveBeenCalledOnce(), 10_000);
+  await vi.waitFor(() => expect(log.warn).toHaveBeenCalledOnce(), 60_000);
   expect([token.matches(TOKEN), end.mock.calls.length]).toEqual([true, 0]);
   expect(() => token.check(`Bearer ${fresh}`)).toThrow("token file cannot be used");
   writeFileSync(join(folder, "token"), fresh);
   vi.advanceTimersByTime(1_000);
-  await vi.waitFor(() => expect(end).toHaveBeenCalledOnce(), 10_000);
+  await vi.waitFor(() => expect(end).toHaveBeenCalledOnce(), 60_000);
   expect([token.matches(TOKEN), token.matches(fresh)]).toEqual([false, true]);
 });
 

@@ -60,7 +60,7 @@ test("the status answers while commands are refused, and the refusal names its l
   onTestFinished(() => gateway.close());
   const url = `http://127.0.0.1:${gateway.port}`;
   const slow = fetch(`${url}/kv/slow`);
-  await expect.poll(() => finish.length, { timeout: 5_000 }).toBe(1);
+  await expect.poll(() => finish.length).toBe(1);
   const refused = await fetch(`${url}/kv/other`, { method: "PUT", body: new Uint8Array(250_000) });
   expect([refused.status, await refused.text()]).toEqual([503, expect.stringContaining("httpCommandsMax")]);
   expect((await fetch(`${url}/status`)).status).toBe(200);

@@ -76,7 +76,7 @@ test("a relay that is pipelined behind an ordinary request begins after it", asy
     received = Buffer.concat([received, chunk]);
   });
   socket.write(Buffer.concat([Buffer.from("GET /page.css HTTP/1.1\r\nHost: localhost\r\n\r\n"), OPEN]));
-  await vi.waitFor(() => expect(received.includes(Buffer.from(encodeHeartbeat()))).toBe(true), 10_000);
+  await vi.waitFor(() => expect(received.includes(Buffer.from(encodeHeartbeat()))).toBe(true), 60_000);
   socket.destroy();
 });
 
@@ -92,7 +92,7 @@ test("a relay has heartbeats, and ends when its client stops acknowledging them"
     vi.advanceTimersByTime(60 * HEARTBEAT_MILLIS);
   }
   vi.advanceTimersByTime(HEARTBEAT_MILLIS);
-  await vi.waitFor(async () => expect(await acknowledge(current)).toBe(404), 10_000);
+  await vi.waitFor(async () => expect(await acknowledge(current)).toBe(404), 60_000);
   // Clients of released versions never acknowledge.
   expect(await acknowledge(released)).toBe(204);
 });
@@ -116,7 +116,7 @@ test("relays take none of the port's connections, and count for the address that
   socket.on("message", (frame: Buffer) => frames.push(Uint8Array.from(frame)));
   socket.send(encodeRelayed({ replica: PACE, message: new Uint8Array(0) }));
   const pace = Uint8Array.from(encodeRelayed({ replica: PACE, message: encodeBroken("2000") }));
-  await vi.waitFor(() => expect(frames).toContainEqual(pace), 10_000);
+  await vi.waitFor(() => expect(frames).toContainEqual(pace), 60_000);
 });
 
 test("a WebSocket is refused for a foreign page, and ends at bytes that are no frames or too many", async () => {

@@ -51,7 +51,7 @@ async function bed(isTrusted: boolean) {
     inquire: () => undefined,
   };
   const next = (): Promise<Request> =>
-    vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1, timeout: 10_000 });
+    vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1, timeout: 60_000 });
   const execute = ({ client, timestamp }: Request): boolean => {
     const results = [encodeOutcome({ ok: true, result: Uint8Array.of(1) })];
     return local.send({ type: "plain", client, timestamp, seq: 5, entry: 0, results });

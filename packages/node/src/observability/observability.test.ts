@@ -160,12 +160,16 @@ test("the event loop's lag leaves out the period of the timer that measures it",
   const metrics = createMetrics({ processMetrics: true });
   const lagOf = (text: string, name: string): number =>
     Number(new RegExp(`^nodejs_eventloop_lag_${name}_seconds (.+)$`, "m").exec(text)?.[1]);
-  await sleep(450);
+  // A busy machine can delay every sample of a short span.
+  const lowestLag = async (): Promise<number> => {
+    await sleep(450);
+    return lagOf(await metrics.text(), "min");
+  };
+  await expect.poll(lowestLag).toBeLessThan(0.05);
+  await sleep(250);
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
   await sleep(10);
-  const text = await metrics.text();
-  expect(lagOf(text, "min")).toBeLessThan(0.05);
-  expect(lagOf(text, "max")).toBeGreaterThan(0.15);
+  expect(lagOf(await metrics.text(), "max")).toBeGreaterThan(0.15);
 });
 
 test("one event in 17 is timed, and all are counted", async () => {

@@ -107,7 +107,7 @@ describe("a cluster of three", () => {
     await vi.waitFor(async () => {
       expect(await (await fetch(url(0, "/metrics"))).text()).toMatch(/^destiny_client_connections 0$/m);
     }, 15_000);
-  }, 20_000);
+  });
 
   test("the status and the metrics show the gate", async () => {
     const { gate } = (await (await fetch(url(0, "/status"))).json()) as StatusReport;

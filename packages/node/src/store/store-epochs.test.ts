@@ -84,7 +84,7 @@ test("an epoch begins with an empty log and the newest queued checkpoint as slot
     undefined,
   ]);
   expect([store.nodes.left, store.nodes.end]).toEqual([[4, 5], 6]);
-  await vi.waitFor(() => expect(store.nodes.read(1)).toBeUndefined(), 10_000);
+  await vi.waitFor(() => expect(store.nodes.read(1)).toBeUndefined(), 60_000);
   expect([2, 3, 4, 5].map((id) => textOf(store.nodes.read(id)))).toEqual(
     [2, 3, 4, 5].map((id) => `node ${id}`),
   );
@@ -126,7 +126,7 @@ test("slot 0 can be saved in an empty store, saved again, kept, and relabelled i
   );
   store.saveCheckpoint(checkpoint(1, ["f"], { nodes: { end: 4, dropped: [2] }, kept: [0] }));
   await store.beginEpoch(3);
-  await vi.waitFor(() => expect(store.nodes.read(1)).toBeUndefined(), 10_000);
+  await vi.waitFor(() => expect(store.nodes.read(1)).toBeUndefined(), 60_000);
   await store.close();
 
   const again = await open();
@@ -134,7 +134,7 @@ test("slot 0 can be saved in an empty store, saved again, kept, and relabelled i
   expect([textOf(again.page(0, 0)), textOf(again.nodes.read(2))]).toEqual(["d", "node 2"]);
   await again.beginEpoch(4);
   expect(contentOf(again)).toMatchObject({ slots: [0], pages: ["f", "e"] });
-  await vi.waitFor(() => expect(again.nodes.read(2)).toBeUndefined(), 10_000);
+  await vi.waitFor(() => expect(again.nodes.read(2)).toBeUndefined(), 60_000);
   await again.close();
 });
 
@@ -175,7 +175,7 @@ test("a crash after any transaction leaves the old epoch whole or the new one", 
     expect(contentOf(again)).toEqual(again.epoch === 0 ? before : BEGUN);
     for (let batch = 0; batch < 3; batch += 1) await again.beginEpoch(1);
     again.saveCheckpoint(checkpoint(1, [], { nodes: { end: 6, dropped: again.nodes.left } }));
-    await vi.waitFor(() => expect([1, 4, 5].filter((id) => again.nodes.read(id))).toEqual([]), 10_000);
+    await vi.waitFor(() => expect([1, 4, 5].filter((id) => again.nodes.read(id))).toEqual([]), 60_000);
     await again.close();
   }
   expect([...seen]).toEqual([0, 1]);

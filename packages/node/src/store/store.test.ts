@@ -194,7 +194,7 @@ test("records do not wait for a large checkpoint, and a crash in its middle leav
   append(store, [1, 2]);
   await store.whenDurable(store.barrier());
   expect(store.loadCheckpoint()).toBeUndefined();
-  await vi.waitFor(() => expect(store.loadCheckpoint()?.seq).toBe(1), 20_000);
+  await vi.waitFor(() => expect(store.loadCheckpoint()?.seq).toBe(1), 60_000);
 
   store.saveCheckpoint({ ...common, seq: 2, pages: manyPages(count, 2) });
   append(store, [3]);

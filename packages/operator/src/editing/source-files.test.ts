@@ -33,14 +33,14 @@ test("a new import is watched while it is missing, while it throws, and until it
   expect(await next()).toEqual(["main.mjs", "part.mjs"]);
   rmSync(join(folder, "new folder"), { recursive: true });
   await expect(next()).rejects.toThrow("Cannot find module");
-}, 60_000);
+});
 
 test("a save during an endless load ends that load, and the saved text is read", async () => {
   const { next } = project(
     'import fs from "node:fs"; fs.writeFileSync(new URL(import.meta.url), ""); for (;;);',
   );
   expect(await next()).toEqual(["main.mjs"]);
-}, 60_000);
+});
 
 test("a package is left out of the saved code, and a change of it asks for a restart", async () => {
   const { write, next } = project('import "library";');
@@ -49,4 +49,4 @@ test("a package is left out of the saved code, and a change of it asks for a res
   write("node_modules/library/index.js", "1;");
   write("main.mjs", 'import "library"; 1;');
   await expect(next()).rejects.toThrow("restart destiny up");
-}, 60_000);
+});

@@ -192,9 +192,7 @@ test("an export waits for its share while the links are saturated, and ends when
     scene.honest(socket);
   };
   const fetched = scene.fetch([serve, serve, serve]);
-  await expect
-    .poll(() => served !== undefined && !scene.share.allows(served), { timeout: 10_000 })
-    .toBe(true);
+  await expect.poll(() => served !== undefined && !scene.share.allows(served)).toBe(true);
   await setTimeout(100);
   expect(served?.writableEnded).toBe(false);
   scene.links.areSaturated = false;

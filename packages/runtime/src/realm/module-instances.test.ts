@@ -76,7 +76,7 @@ beforeAll(() => {
     writeFileSync(join(folder, name), text);
   inNode = JSON.parse(execFileSync(process.execPath, [join(folder, "main.mjs")], { encoding: "utf8" }));
   graph = new ModuleGraph(traceProgram(join(folder, "main.mjs")));
-}, 60_000);
+});
 afterAll(() => rmSync(folder, { recursive: true }));
 
 test.each([...Object.keys(CASES).entries()])("case %i has Node's result in the realm: %s", (at) => {

@@ -28,7 +28,7 @@ test.runIf(existsSync(DESCRIPTORS)).each([
     expect(isOpen(path)).toBe(true);
     await sleep(millis);
     spare.close();
-    await vi.waitFor(() => expect(isOpen(path)).toBe(false), 10_000);
+    await vi.waitFor(() => expect(isOpen(path)).toBe(false), 60_000);
   } finally {
     rmSync(folder, { recursive: true, force: true });
   }

@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from "node:timers/promises";
 import { MessageChannel } from "node:worker_threads";
-import { expect, test, vi } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Countdown, runningMillis } from "./running-time.ts";
 
 const STILL_MILLIS = 1_500;
@@ -10,18 +9,23 @@ function standStill(): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, STILL_MILLIS);
 }
 
-test("time in which the process stood still does not count", async () => {
+test("time in which the process stood still does not count", () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "setImmediate", "clearImmediate"] });
+  const start = Math.ceil(performance.now());
+  const clock = vi.spyOn(performance, "now").mockReturnValue(start);
+  onTestFinished(() => {
+    clock.mockRestore();
+    vi.useRealTimers();
+  });
   const running = runningMillis();
-  const wall = performance.now();
   const called: string[] = [];
   const long = new Countdown(1_000, () => called.push("long"));
   new Countdown(20, () => called.push("short"));
   new Countdown(20, () => called.push("stopped")).stop();
-  standStill();
   // Every timer is overdue by the system's clock.
-  await sleep(50);
-  expect(performance.now() - wall).toBeGreaterThanOrEqual(STILL_MILLIS);
-  expect(runningMillis() - running).toBeLessThan(1_000);
+  clock.mockReturnValue(start + STILL_MILLIS);
+  vi.advanceTimersByTime(STILL_MILLIS);
+  expect(runningMillis() - running).toBe(250);
   expect(called).toEqual(["short"]);
   long.stop();
 });

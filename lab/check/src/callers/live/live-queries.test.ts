@@ -83,44 +83,40 @@ function bank(protocol = "dqpbft", n = 4) {
 test.each([
   { protocol: "dqpbft", n: 4 },
   { protocol: "destiny", n: 5 },
-])(
-  "$protocol: 1,000 live queries beside 200 payments a second",
-  async ({ protocol, n }) => {
-    const { runs, subscribe, pay, run, slots } = bank(protocol, n);
-    void pay(-1);
-    await run(1);
-    const results = Array.from({ length: 1_000 }, (_, account) => subscribe(account));
-    await run(3);
-    runs.length = 0;
-    const random = new Random(1);
-    const payments = [];
-    while (payments.length < 300) {
-      payments.push(pay(random.below(1_000), random.below(1_000)));
-      await run(1 / 200);
-    }
-    await run(3);
+])("$protocol: 1,000 live queries beside 200 payments a second", async ({ protocol, n }) => {
+  const { runs, subscribe, pay, run, slots } = bank(protocol, n);
+  void pay(-1);
+  await run(1);
+  const results = Array.from({ length: 1_000 }, (_, account) => subscribe(account));
+  await run(3);
+  runs.length = 0;
+  const random = new Random(1);
+  const payments = [];
+  while (payments.length < 300) {
+    payments.push(pay(random.below(1_000), random.below(1_000)));
+    await run(1 / 200);
+  }
+  await run(3);
 
-    const booked = (await Promise.all(payments)).flat();
-    const delayOf = ({ account, count, at }: (typeof booked)[number]): number =>
-      (results[account]?.find(({ value }) => value >= count)?.at ?? Number.POSITIVE_INFINITY) - at;
-    // Only a further payment to the same account during its read makes an update later.
-    const lone = booked.filter((one) =>
-      booked.every(
-        (other) =>
-          other === one || other.account !== one.account || Math.abs(other.at - one.at) > 2 * ROUND_TRIP,
-      ),
-    );
-    expect(lone.length).toBeGreaterThan(500);
-    expect(Math.max(...lone.map(delayOf))).toBeLessThanOrEqual(0.7 * ROUND_TRIP);
-    expect(booked.filter((each) => delayOf(each) > ROUND_TRIP).length).toBeLessThan(0.03 * booked.length);
-    expect(Math.max(...booked.map(delayOf))).toBeLessThanOrEqual(4 * ROUND_TRIP);
-    expect(new Set(runs)).toEqual(new Set(booked.map(({ account }) => account)));
-    const before = [runs.length, slots()];
-    await run(12);
-    expect([runs.length, slots()]).toEqual(before);
-  },
-  60_000,
-);
+  const booked = (await Promise.all(payments)).flat();
+  const delayOf = ({ account, count, at }: (typeof booked)[number]): number =>
+    (results[account]?.find(({ value }) => value >= count)?.at ?? Number.POSITIVE_INFINITY) - at;
+  // Only a further payment to the same account during its read makes an update later.
+  const lone = booked.filter((one) =>
+    booked.every(
+      (other) =>
+        other === one || other.account !== one.account || Math.abs(other.at - one.at) > 2 * ROUND_TRIP,
+    ),
+  );
+  expect(lone.length).toBeGreaterThan(500);
+  expect(Math.max(...lone.map(delayOf))).toBeLessThanOrEqual(0.7 * ROUND_TRIP);
+  expect(booked.filter((each) => delayOf(each) > ROUND_TRIP).length).toBeLessThan(0.03 * booked.length);
+  expect(Math.max(...booked.map(delayOf))).toBeLessThanOrEqual(4 * ROUND_TRIP);
+  expect(new Set(runs)).toEqual(new Set(booked.map(({ account }) => account)));
+  const before = [runs.length, slots()];
+  await run(12);
+  expect([runs.length, slots()]).toEqual(before);
+});
 
 /** Pays seven times, and expects each count once and in order. Returns how many of the last three were pushed. */
 async function payInTurn({ subscribe, pay, run }: ReturnType<typeof bank>): Promise<number> {

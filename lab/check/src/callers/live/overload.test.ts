@@ -127,4 +127,4 @@ test("under overload, updates are pushed more rarely, the newest arrives, and a 
   await run(3);
   const lasts = [list, personal, crowd].flatMap(({ shown }) => shown.map((counts) => counts.at(-1)));
   expect(new Set(lasts)).toEqual(new Set([2 * STREAM.seconds * STREAM.writesPerSecond]));
-}, 60_000);
+});

@@ -4,7 +4,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const test = [
   "lab/testkit/src/collections/collections-campaign.test.ts",
   // One of the 60 runs, which together take minutes.
-  `level ${NEWEST_FEATURE_LEVEL}, rules undefined, seed 3`,
+  `level ${NEWEST_FEATURE_LEVEL}, rules`,
 ] as const;
 const QUOTA = {
   source: "docs/adr/quota.md",

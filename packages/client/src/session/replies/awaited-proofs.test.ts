@@ -14,7 +14,7 @@ async function send(needsProof: boolean, provesAgain = true) {
   const receipt = { isWanted: false, isSent: false, refusal: undefined, needsProof };
   const executed = calls.execute(Uint8Array.of(1), { deadlineMillis: 30_000, receipt });
   void calls.execute(Uint8Array.of(1), { deadlineMillis: 10_000 });
-  const request = await vi.waitFor(() => stage.takeRequest(), { interval: 1, timeout: 10_000 });
+  const request = await vi.waitFor(() => stage.takeRequest(), { interval: 1, timeout: 60_000 });
   const agree = (): void => {
     for (const from of [1, 2]) stage.session.receive(from, stage.cluster.plain(request), stage.now);
   };

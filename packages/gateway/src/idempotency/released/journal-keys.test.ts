@@ -119,7 +119,7 @@ test("a repeat waits for the first request, and gets its outcome after a timeout
   expect(await ask("PUT /kv/a", "k")).toMatchObject({ code: "idempotency-key-reused" });
   bed.beforeExecution = undefined;
   release();
-  await vi.waitFor(async () => expect((await grant("k")).status).toBe(201), 10_000);
+  await vi.waitFor(async () => expect((await grant("k")).status).toBe(201), 60_000);
   expect(executed).toHaveBeenCalledOnce();
 });
 

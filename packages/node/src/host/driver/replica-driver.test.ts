@@ -191,7 +191,7 @@ test("reads without a slot that arrive in one turn of the event loop enter the r
     reply: vi.fn(),
   };
   for (let i = 0; i < 3; i += 1) driver.reads.open(read);
-  await vi.waitFor(() => expect(read.reply).toHaveBeenCalledTimes(3));
+  await expect.poll(() => read.reply).toHaveBeenCalledTimes(3);
   expect(opened).toHaveBeenCalledOnce();
 });
 

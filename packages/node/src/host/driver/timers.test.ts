@@ -30,7 +30,7 @@ test("timers fire in the order of their deadlines, except those that were cancel
   timers.set(0, 4, MILLI);
   timers.cancel(0, 3);
   timers.set(0, 4, HOUR);
-  await vi.waitUntil(() => fired.length === 2);
+  await expect.poll(() => fired.length === 2).toBe(true);
   expect(fired).toEqual(["0.2", "65535.1"]);
 });
 
@@ -43,7 +43,7 @@ test("a timer does not fire at the deadline of one that was cancelled", async ()
   timers.cancel(0, 1);
   const start = performance.now();
   timers.set(0, 1, 30 * MILLI);
-  await vi.waitUntil(() => firedAt > 0);
+  await expect.poll(() => firedAt > 0).toBe(true);
   expect(firedAt - start).toBeGreaterThanOrEqual(29);
 });
 
@@ -51,7 +51,7 @@ test("a timer that is due does not fire if the timer before it cancels it", asyn
   const fired = open(() => timers.cancel(0, 2));
   timers.set(0, 1, 0);
   timers.set(0, 2, 0);
-  await vi.waitUntil(() => fired.length > 0);
+  await expect.poll(() => fired.length > 0).toBe(true);
   await sleep(5);
   expect(fired).toEqual(["0.1"]);
 });
@@ -89,7 +89,7 @@ test("a due timer waits for a backlog of input, which can cancel it", async () =
   );
   timers.set(0, 1, MILLI);
   timers.set(0, 2, MILLI);
-  await vi.waitUntil(() => fired.length > 0);
+  await expect.poll(() => fired.length > 0).toBe(true);
   expect(fired).toEqual([2]);
 });
 

@@ -37,7 +37,7 @@ test("the embedded signer answers in order, after the one write that makes the c
       );
     }
     expect(answers).toEqual([]);
-    await vi.waitUntil(() => answers.length === 3, { timeout: 10_000 });
+    await vi.waitUntil(() => answers.length === 3, { timeout: 60_000 });
     expect(answers).toEqual([1, 2, 2].map((seq) => ({ seq, ok: true, isDurable: true })));
     expect(store.statistics().groups).toBe(groups + 1);
     expect(failed).not.toHaveBeenCalled();

@@ -246,7 +246,7 @@ test("a busy replica writes a checkpoint into scattered free blocks within few t
   expect(store.statistics().pendingBytes).toBeLessThan(100_000);
   expect(thereOf(store, [4_000, 4_001, 5_000, 8_000])).toHaveLength(4);
   await store.close();
-}, 20_000);
+});
 
 test("on a tiny disk, the store is not busy with a backlog that it does not write", async () => {
   const store = await open(newFolder());

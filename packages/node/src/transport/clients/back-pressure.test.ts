@@ -123,7 +123,7 @@ test("10,000 clients of one pool connect, and come back after a restart of the s
   const again = await open({}, server.port);
   await allUp();
   expect(again.server.statistics()).toMatchObject({ clients: 10_000, connections: 40 });
-}, 120_000);
+});
 
 test("clients that come and go never close the connection of a client that stays", async () => {
   const { server, faults } = await open();

@@ -17,6 +17,6 @@ test("a short reply overtakes the waiting long replies of another client, and no
   queue.flush();
   queue.push(Uint8Array.of(4), "alice");
   queue.push(Uint8Array.of(5), "bob");
-  await vi.waitFor(() => expect(queue.bytes).toBe(0), 10_000);
+  await vi.waitFor(() => expect(queue.bytes).toBe(0), 60_000);
   expect(written).toEqual([1, 5, 2, 3, 4]);
 });

@@ -26,7 +26,7 @@ test.each([
     Object.defineProperty(socket, "remoteAddress", { value: addresses.shift() });
   });
   for (const _ of addresses) connect(listener.port, "127.0.0.1").on("error", () => undefined);
-  await vi.waitFor(() => expect(addresses).toEqual([]), 10_000);
+  await vi.waitFor(() => expect(addresses).toEqual([]), 60_000);
   expect(faults.filter((fault) => fault === "crowded")).toHaveLength(1);
   expect(sockets.findIndex(({ destroyed }) => destroyed)).toBe(closed);
 });
