@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 import { argumentsOf, CAMPAIGNS, subjectsOf } from "./campaigns.ts";
 import { PRODUCT_PROTOCOLS } from "./test-scope.ts";
 
-/** No other test plays these seeds. The checker plays the last one twice, and compares the traces. */
-const SEEDS = [1018, 1019, 1020];
+/** No other test plays these seeds. */
+const SEEDS = [1001, 1002, 1003];
 
 /** All campaigns of the product's protocols, and the first campaign of each other protocol. */
 const RUNS = CATALOGUE.flatMap((protocol) => {

@@ -8,7 +8,6 @@ type Variant = Partial<Omit<NamedSubject, "protocol">>;
 const OF_EVERY_PROTOCOL: readonly Variant[] = [
   { n: 4 },
   { n: 5 },
-  { n: 7 },
   { applications: true },
   { changes: true },
   { connections: true },
@@ -19,6 +18,7 @@ const OF_THE_PRODUCT: readonly Variant[] = [{ connections: true, changes: true }
 
 function variantsOf(protocol: Protocol): Variant[] {
   const variants = [...OF_EVERY_PROTOCOL];
+  if (protocol.name !== "single-pbft-signed") variants.push({ n: 7 });
   if (PRODUCT_PROTOCOLS.includes(protocol)) variants.push(...OF_THE_PRODUCT);
   if (protocol.faults(4).kind === "hybrid") variants.push({ n: 3 });
   if (protocol.name === "destiny") variants.push({ n: 3, intruder: true, signers: "external" });

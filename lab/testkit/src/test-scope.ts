@@ -56,20 +56,5 @@ export function seedsFrom(first: number, count: number): readonly number[] {
   return testSeeds(Array.from({ length: count }, (_, index) => first + index));
 }
 
-// Only files under tests/ import the rest.
-
-/** False: no run covers more cases than another. */
+/** False: no run covers more cases than another. Only files under tests/ import this. */
 export const IS_FULL_RUN: boolean = false;
-
-/** The protocols that the slowest tests cover. */
-export const MAIN_PROTOCOLS: readonly Protocol[] = TESTED_PROTOCOLS;
-
-/** Every `stride`-th of these similar cases. */
-export function sampleOf<T>(cases: readonly T[], stride: number): readonly T[] {
-  return cases.filter((_, index) => index % stride === 0);
-}
-
-/** Whether a slow test runs. */
-export function isSampled(turn: 0 | 1 | 2): boolean {
-  return turn === 0;
-}

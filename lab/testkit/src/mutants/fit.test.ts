@@ -11,6 +11,8 @@ const TESTS = "lab/one/src/a.test.ts";
 const OF_THE_SOAK = "lab/one/src/a.soak.test.ts";
 mkdirSync(join(root, "lab/one/src"), { recursive: true });
 for (const file of [TESTS, OF_THE_SOAK]) writeFileSync(join(root, file), 'test("$name, n = %i: all agree")');
+const TAGGED = "lab/one/src/b.test.ts";
+writeFileSync(join(root, TAGGED), `test("all agree", { tags: [${JSON.stringify("soak")}] })`);
 afterAll(() => rmSync(root, { recursive: true }));
 
 const BUG = { id: "bug", title: "", source: "", protocol: "destiny", replicas: 3, file: "a.ts", find: "one" };
@@ -40,6 +42,7 @@ test.each([
   [TESTS, "rcc-sbft, n = 4: all differ", `${TESTS} has no test "rcc-sbft, n = 4: all differ"`],
   [TESTS, "rcc-sbft", `${TESTS} has no test "rcc-sbft"`],
   [OF_THE_SOAK, "all agree", `${OF_THE_SOAK} is no unit test that CI runs`],
+  [TAGGED, "all agree", `${TAGGED} has tests that CI skips: move them to a file of the soak`],
   ["b.test.ts", "all agree", "b.test.ts does not exist"],
 ])("a bug that names %s and %j has the gap %j", (file, name, gap) => {
   expect(gapInCi({ ...BUG, test: [file, name] }, undefined, root)).toBe(gap);

@@ -5,6 +5,7 @@ import { editsOf, type PlantedBug } from "./planted-bug.ts";
 
 /** The unit tests that CI runs. */
 const OF_CI = /^(packages|lab)\/[^/]+\/src\/.+(?<!\.soak)\.test\.ts$/;
+const SOAK_TAG = /tags: \[?"soak"/;
 /** The tests that `agreementSuite` and `viewChangeSuite` register have their names here. */
 const SUITES = "lab/check/src/suites";
 
@@ -35,6 +36,7 @@ export function gapInCi({ test }: PlantedBug, seed: number | undefined, root: st
   if (!existsSync(join(root, file))) return `${file} does not exist`;
   if (!OF_CI.test(file)) return `${file} is no unit test that CI runs`;
   const text = textOfTests(file, root);
+  if (SOAK_TAG.test(text)) return `${file} has tests that CI skips: move them to a file of the soak`;
   const phrases = name
     .split(PARAMETER)
     .map((phrase) => phrase.replaceAll(/^[\s,:]+|[\s,:]+$/g, ""))
