@@ -7,7 +7,7 @@ const SLOT = "packages/core/src/agreement/shared/trusted/slot.ts";
 const SHARES = "packages/core/src/effects/share-collection.ts";
 const FALLBACK = "packages/core/src/agreement/linear-hybster/collector-fallback.ts";
 const SLOT_RING = "packages/core/src/kernel/containers/slot-ring.ts";
-const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.test.ts";
+const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.slow.test.ts";
 
 /** Linear Hybster in one view. */
 export const AGREEMENT_BUGS: readonly PlantedBug[] = plant("single-linear-hybster", 3, {
@@ -49,7 +49,7 @@ export const AGREEMENT_BUGS: readonly PlantedBug[] = plant("single-linear-hybste
     find: "if (slot.share !== null) this.#context.port.broadcast(ownVote(slot));",
     more: [{ file: FALLBACK, find: "if (slot.share !== null && due) this.#sendShare(slot, rank);" }],
     test: [
-      "lab/testkit/src/agreement/linear-hybster.test.ts",
+      "lab/testkit/src/agreement/linear-hybster.slow.test.ts",
       "linear-hybster, n = 3: a proposal that everybody lost",
     ],
   },
@@ -69,7 +69,7 @@ export const AGREEMENT_BUGS: readonly PlantedBug[] = plant("single-linear-hybste
     file: ORDERING,
     find: "this.context.port.note(slot.seq, commit);",
     test: [
-      "lab/testkit/src/agreement/linear-hybster.test.ts",
+      "lab/testkit/src/agreement/linear-hybster.slow.test.ts",
       "linear-hybster, n = 3: what was decided without our share",
     ],
   },

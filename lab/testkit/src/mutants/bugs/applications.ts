@@ -8,7 +8,7 @@ const BATCH_CLOCK = "packages/core/src/replica/execution/time/batch-clock.ts";
 const EVENT_SOURCE = "packages/core/src/replica/state/events/event-source.ts";
 const READ_LOG = "packages/client/src/events/read-log.ts";
 const POLLS = "packages/core/src/replica/reads/unanimous/polls.ts";
-const GATEWAY_TESTS = "lab/check/src/applications/simulated-gateway.test.ts";
+const GATEWAY_TESTS = "lab/check/src/applications/simulated-gateway.slow.test.ts";
 const RUN_REQUEST = "packages/core/src/key-value/run-request.ts";
 
 /** Bugs that simulations with applications must notice, each by the oracle that it names. */
@@ -26,7 +26,10 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "docs/adr/work-limits.md",
     file: "packages/core/src/replica/execution/operation-runner.ts",
     find: 'if (work.units >= workMax) return "turn";',
-    test: ["lab/check/src/campaign/applications.test.ts", "the model follows a request of 4,096 commands"],
+    test: [
+      "lab/check/src/campaign/applications.slow.test.ts",
+      "the model follows a request of 4,096 commands",
+    ],
   },
   "applications-level-4-cancels": {
     title: "cancels the check of a revoked lease at feature level 4, where released versions run it",
@@ -34,7 +37,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: RUN_REQUEST,
     find: "const canCancel = ",
     replace: "const canCancel = true || ",
-    test: ["lab/check/src/campaign/applications.test.ts", "checks of a revoked lease"],
+    test: ["lab/check/src/campaign/applications.slow.test.ts", "checks of a revoked lease"],
   },
   "applications-time-stale": {
     title: "gives a request the last agreed time, however old, instead of beginning a round",

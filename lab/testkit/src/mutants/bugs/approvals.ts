@@ -7,7 +7,7 @@ const CLIENT_CHECKS = "packages/core/src/wire/clients/client-checks.ts";
 const CHECK_GENESIS = "packages/node/src/genesis/check-genesis.ts";
 const SUBSYSTEMS = "packages/node/src/host/setup/subsystems.ts";
 const RULES = "packages/node/src/host/signer/signer-admission.test.ts";
-const INTRUDER = "lab/check/src/byzantine/intruder.test.ts";
+const INTRUDER = "lab/check/src/byzantine/intruder.slow.test.ts";
 const source = "adr/signer.md";
 
 /** A bug in which the digest that administrators sign leaves out one field. */

@@ -10,7 +10,7 @@ const ANSWERS = "packages/node/src/host/attachments/transfer-answers.ts";
 const TESTS = "lab/testkit/src/attachments";
 const CAMPAIGN = {
   source,
-  test: [`${TESTS}/attachment-campaign.test.ts`, "no accepted attachment"],
+  test: [`${TESTS}/attachment-campaign.slow.test.ts`, "no accepted attachment"],
 } as const;
 
 /** Bugs that lose an accepted attachment, keep an erased one, or break a transfer. */

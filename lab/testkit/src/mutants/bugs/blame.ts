@@ -117,7 +117,7 @@ export const BLAME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/kernel/containers/slot-ring.ts",
     find: "return window - Math.floor(window / 4);",
     replace: "return window;",
-    test: ["lab/testkit/src/sbft-cluster.test.ts", "leaves the last quarter of its window free"],
+    test: ["lab/testkit/src/sbft-cluster.slow.test.ts", "leaves the last quarter of its window free"],
     protocol: "single-sbft",
     replicas: 4,
   },

@@ -4,7 +4,7 @@ const ETCD = "docs/adr/etcd.md";
 const READS = "docs/adr/reads.md";
 const READ_CHANGES = "packages/client/src/events/read-changes.ts";
 const PUT_BATCHER = "packages/gateway/src/etcd/put-batcher.ts";
-const RANGE_TESTS = "packages/gateway/src/etcd/range-pages.test.ts";
+const RANGE_TESTS = "packages/gateway/src/etcd/range-pages.slow.test.ts";
 const VERIFIED_READS = "packages/gateway/src/backend/verified-reads.ts";
 
 /** Bugs of the client and the gateway, which simulations with callers must notice. */

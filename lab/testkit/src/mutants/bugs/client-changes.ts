@@ -2,7 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const SOURCE = "docs/adr/admission.md";
 const TESTS = "lab/testkit/src/epochs/client-changes.test.ts";
-const FOLLOWING = "packages/client/src/epochs/following.test.ts";
+const FOLLOWING = "packages/client/src/epochs/following.slow.test.ts";
 const RUNNER = "packages/core/src/replica/execution/request-runner.ts";
 
 /** Changes of clients and of access rules. */

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const ORDER_TEST = "lab/testkit/src/faults/call-order.test.ts";
+const ORDER_TEST = "lab/testkit/src/faults/call-order.slow.test.ts";
 
 const SESSIONS = { source: "docs/adr/client-sessions.md", connections: true } as const;
 const OWN_ANSWER = { ...SESSIONS, oracle: "S21 own answer" } as const;
@@ -70,7 +70,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/session/queue/next-bundle.ts",
     find: "bundle.push(each);",
     replace: "bundle.unshift(each);",
-    test: ["lab/check/src/links/call-order.test.ts", "execute in their order"],
+    test: ["lab/check/src/links/call-order.slow.test.ts", "execute in their order"],
   },
   "client-moves-without-requests": {
     title: "moves to another coordinator and sends it only new requests, which overtake those in flight",
@@ -78,7 +78,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/session/sending/request-sender.ts",
     find: "this.sendTo(coordinator);",
     test: [
-      "packages/client/src/session/session-choice.test.ts",
+      "packages/client/src/session/session-choice.slow.test.ts",
       "a new coordinator gets the requests in flight",
     ],
   },

@@ -2,7 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const test = [
-  "lab/testkit/src/collections/collections-campaign.test.ts",
+  "lab/testkit/src/collections/collections-campaign.slow.test.ts",
   // One of the 60 runs, which together take minutes.
   `level ${NEWEST_FEATURE_LEVEL}, rules`,
 ] as const;

@@ -3,7 +3,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const SIGNER = "packages/signer/src/embedded/embedded-signer.ts";
 const SUBSYSTEM = "packages/node/src/host/signer/embedded-subsystem.ts";
 const FOLDER = "packages/node/src/host/signer/embedded-folder.ts";
-const TEST = "packages/node/src/host/signer/embedded-signer.test.ts";
+const TEST = "packages/node/src/host/signer/embedded-signer.slow.test.ts";
 const source = "adr/store.md";
 
 /** How an embedded signer keeps its counters through crashes, old copies and lost data. */

@@ -2,7 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const SOURCE = "docs/adr/epochs.md";
 const EPOCH_STATE = "packages/core/src/replica/state/members/epoch-state.ts";
-const LIES = "lab/testkit/src/epochs/lies.test.ts";
+const LIES = "lab/testkit/src/epochs/lies.slow.test.ts";
 const STEPS = "packages/core/src/replica/machine/machine-steps.ts";
 const LEARNER = "packages/core/src/replica/machine/learner.ts";
 

@@ -108,14 +108,14 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: LIVE,
     file: SUBSCRIPTION,
     find: " && digestOf(each) === digest",
-    test: [`${SIMULATIONS}/live-queries.test.ts`, "a lying replica"],
+    test: [`${SIMULATIONS}/live-queries.slow.test.ts`, "a lying replica"],
   },
   "live-mac-unchecked": {
     title: "takes a push whatever its MAC is",
     source: LIVE,
     file: PUSH_MESSAGES,
     find: "new Reader(push.certificate).digest() !== mac(push.question) || ",
-    test: [`${SIMULATIONS}/live-queries.test.ts`, "a lying gateway"],
+    test: [`${SIMULATIONS}/live-queries.slow.test.ts`, "a lying gateway"],
   },
   "live-dropped-push-unnoticed": {
     title: "takes a push that is not its feed's next",
@@ -123,7 +123,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: PUSH_MESSAGES,
     find: "input.u48() !== received",
     replace: "input.u48() < 0",
-    test: [`${SIMULATIONS}/live-queries.test.ts`, "a lying gateway"],
+    test: [`${SIMULATIONS}/live-queries.slow.test.ts`, "a lying gateway"],
   },
   "live-no-common-slots": {
     title: "runs a query under load at slots that each replica chooses by itself",
@@ -131,7 +131,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: `${REPLICA}/run-schedule.ts`,
     find: "Math.ceil((slots.first + run.phase) / period) * period - run.phase",
     replace: "plan.slot || slots.first + Math.floor(intervalSlots)",
-    test: [`${SIMULATIONS}/overload.test.ts`, "under overload"],
+    test: [`${SIMULATIONS}/overload.slow.test.ts`, "under overload"],
   },
   "live-interval-beyond-budget": {
     title: "plans an organisation's runs more often than its budget allows, so that they miss their slots",

@@ -5,7 +5,7 @@ const LOG = "packages/core/src/log/write-ahead-log.ts";
 const INDEX = "packages/core/src/log/log-index.ts";
 const RECOVERY = "packages/core/src/log/recovery.ts";
 const COUNTERS = "packages/signer/src/counters/logged-counters.ts";
-const MODEL_TEST = "lab/simulator/src/disk/log-model.test.ts";
+const MODEL_TEST = "lab/simulator/src/disk/log-model.slow.test.ts";
 const source = "docs/adr/store.md";
 
 /** The held effects, the log, its recovery and the counters in it: the code that node and simulator share. */

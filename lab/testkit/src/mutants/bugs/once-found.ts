@@ -52,7 +52,7 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "Math.max(this.#lastProposedSlot, this.position.stable) + 1",
     replace: "this.#lastProposedSlot + 1",
     more: [{ file: ORDERING, find: "&& this.voting.next === seq" }],
-    test: ["lab/testkit/src/agreement/view-change-moments.test.ts", "a primary that was cut off"],
+    test: ["lab/testkit/src/agreement/view-change-moments.slow.test.ts", "a primary that was cut off"],
   },
   "once-found-damaged-key-tables": {
     title: "the checker compares correct replicas with the key tables of a damaged log",
@@ -61,7 +61,7 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replicas: 7,
     file: "lab/check/src/faults/memory-faults.ts",
     find: "harness.world.trust.estrange?.(replica);",
-    test: ["lab/check/src/faults/memory-faults.test.ts", "may have other key tables"],
+    test: ["lab/check/src/faults/memory-faults.slow.test.ts", "may have other key tables"],
   },
   "once-found-hidden-commit": {
     title: "does not show a peer a commit that later blocks do not show",

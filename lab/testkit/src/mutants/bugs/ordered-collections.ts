@@ -8,7 +8,7 @@ const SIMULATED = { source, callers: true };
 
 const testedBy = (name: string) => ({
   source,
-  test: ["lab/testkit/src/collections/ordered-storage.test.ts", name] as const,
+  test: ["lab/testkit/src/collections/ordered-storage.slow.test.ts", name] as const,
 });
 
 /** Bugs of the ordered tree, of the collections in it, and of their move. */

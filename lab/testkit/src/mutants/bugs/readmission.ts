@@ -3,8 +3,8 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const TRUSTED = "packages/core/src/agreement/shared/trusted";
 const RULES = `${TRUSTED}/readmission.test.ts`;
 const KEY_TABLES = "packages/node/src/host/driver/key-tables.ts";
-const CLUSTER = "lab/testkit/src/faults/readmission.test.ts";
-const TWO_IDENTITIES = "lab/testkit/src/faults/two-identities.test.ts";
+const CLUSTER = "lab/testkit/src/faults/readmission.slow.test.ts";
+const TWO_IDENTITIES = "lab/testkit/src/faults/two-identities.slow.test.ts";
 const MEMBERSHIP = "packages/core/src/replica/state/members/membership.ts";
 const MEMBERSHIP_TEST = "packages/core/src/replica/state/members/membership.test.ts";
 

@@ -183,6 +183,6 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
         replace: "this.#executedByPeer.set(from, status.executed);\n    this.#kept.push(status);",
       },
     ],
-    test: ["lab/check/src/run/retention.test.ts", "survive garbage collection in destiny"],
+    test: ["lab/check/src/run/retention.slow.test.ts", "survive garbage collection in destiny"],
   },
 });

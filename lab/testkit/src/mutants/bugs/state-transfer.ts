@@ -9,7 +9,7 @@ const TREE = "packages/core/src/state-tree/state-tree.ts";
 const HOT_NODES = "packages/core/src/state-tree/hot-nodes.ts";
 const PARTS = "packages/core/src/replica/state/tree/tree-parts.ts";
 const CHECKPOINTER = "packages/core/src/replica/checkpoints/checkpointer.ts";
-const UNSTABLE_TEST = "lab/testkit/src/faults/unstable-checkpoint.test.ts";
+const UNSTABLE_TEST = "lab/testkit/src/faults/unstable-checkpoint.slow.test.ts";
 const DQBFT = "packages/core/src/ordering/dqbft/dqbft.ts";
 const SEQUENCER = "packages/core/src/ordering/dqbft/sequencer.ts";
 
@@ -75,7 +75,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "S10, installed state = certified state",
     file: TREE_TRANSFER,
     find: "if (digest !== node.digest) return { culprit: from, next: groupIntoTasks(found) };",
-    test: [`${TRANSFER}/tree-collecting.test.ts`, "a wrong node"],
+    test: [`${TRANSFER}/tree-collecting.slow.test.ts`, "a wrong node"],
   },
   "digest-of-before": {
     title: "gives a changed part of the state's tree the digest that it had before",
@@ -83,7 +83,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/state-tree/sealing.ts",
     find: "if (node.digest !== null) return 1;",
     replace: "if (node.digest !== null || node.depth > 8) return 1;",
-    test: ["packages/core/src/state-tree/state-tree.test.ts", "a seal costs what has changed"],
+    test: ["packages/core/src/state-tree/state-tree.slow.test.ts", "a seal costs what has changed"],
   },
   "checkpoint-of-later": {
     title: "writes into pages of the state's tree that a checkpoint is being taken of",
@@ -91,7 +91,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: TREE,
     find: "if (page.owner !== this.#changes.owner) return pageBytes.hasBytesAt(bytes, start, value);",
     test: [
-      "packages/core/src/replica/checkpoints/forms/tree-form.test.ts",
+      "packages/core/src/replica/checkpoints/forms/tree-form.slow.test.ts",
       "a checkpoint has the state of its start",
     ],
   },
@@ -100,7 +100,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "S9c, what a restart finds is the newest checkpoint",
     file: HOT_NODES,
     find: "if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);",
-    test: ["packages/core/src/state-tree/state-tree.test.ts", "a node that the disk lost"],
+    test: ["packages/core/src/state-tree/state-tree.slow.test.ts", "a node that the disk lost"],
   },
   "kept-node-deleted": {
     title: "deletes parts of an older checkpoint from the disk that peers are fetching",
@@ -108,7 +108,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/state-tree/garbage.ts",
     find: "if (id >= end) free.push(id);",
     replace: "free.push(id);",
-    test: ["packages/core/src/replica/checkpoints/forms/tree-form.test.ts", "of an older checkpoint"],
+    test: ["packages/core/src/replica/checkpoints/forms/tree-form.slow.test.ts", "of an older checkpoint"],
   },
   "node-shared": {
     title: "lets two places of the state's tree share what lies on the disk once",
@@ -116,7 +116,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: TREE_TRANSFER,
     find: "(other.depth === depth || length > EMPTY_PAGE.length)",
     replace: "length > 0",
-    test: [`${TRANSFER}/tree-collecting.test.ts`, "every place"],
+    test: [`${TRANSFER}/tree-collecting.slow.test.ts`, "every place"],
   },
   "clients-not-transferred": {
     title: "takes over the service of a transferred state, and not what it says of clients",
@@ -146,7 +146,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTER,
     find: "    this.#save(seq, taken, true);\n    this.#trigger.onInstalled();",
     replace: "    this.#trigger.onInstalled();",
-    test: ["lab/testkit/src/faults/state-transfer.test.ts", "a fetched state is saved"],
+    test: ["lab/testkit/src/faults/state-transfer.slow.test.ts", "a fetched state is saved"],
   },
   "half-slot-kept": {
     title: "goes on in the middle of a slot after a state has replaced what it had executed",

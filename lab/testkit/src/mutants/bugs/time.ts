@@ -7,7 +7,7 @@ const LOCAL_CLOCK = "packages/core/src/replica/execution/time/local-clock.ts";
 const LEASES = "lab/testkit/src/time/leases.test.ts";
 const READS = "docs/adr/reads.md";
 const SOURCE = "docs/adr/agreed-time.md";
-const CLUSTERS = "lab/testkit/src/time/agreed-time.test.ts";
+const CLUSTERS = "lab/testkit/src/time/agreed-time.slow.test.ts";
 const EXECUTION = "lab/testkit/src/time/execution.test.ts";
 const SCHEDULED_WORK = "lab/testkit/src/time/scheduled-work.test.ts";
 

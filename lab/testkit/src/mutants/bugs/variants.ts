@@ -16,7 +16,7 @@ const VARIANTS = "lab/testkit/src/attacks/broken-variants.test.ts";
 const EVIDENCE = "lab/testkit/src/attacks/evidence.test.ts";
 const NEW_VIEW = "lab/testkit/src/attacks/new-view.test.ts";
 const FORGED_VIEW_CHANGES = "lab/testkit/src/agreement/forged-view-changes.test.ts";
-const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.test.ts";
+const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.slow.test.ts";
 
 /** What execution must skip, whichever way it came in, and limits that must hold: variants of dqbft.md 14 and its adversaries. */
 const EXECUTION: readonly PlantedBug[] = plant("destiny", 3, {

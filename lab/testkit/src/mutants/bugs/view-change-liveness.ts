@@ -6,8 +6,8 @@ const LINEAGE = "packages/core/src/agreement/shared/trusted/new-view-store.ts";
 const CHANGER = "packages/core/src/agreement/shared/trusted/view-changer.ts";
 const DEPARTURES = "packages/core/src/agreement/shared/trusted/view-change-store.ts";
 const ORDERING = "packages/core/src/agreement/shared/trusted/ordering.ts";
-const LOST_LOG = "lab/testkit/src/faults/lost-log.test.ts";
-const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.test.ts";
+const LOST_LOG = "lab/testkit/src/faults/lost-log.slow.test.ts";
+const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.slow.test.ts";
 
 /** What makes a correct replica's departures invalid for good, or a view change end nowhere: the liveness variants. */
 export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-linear-hybster", 3, {
@@ -58,7 +58,7 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     file: DEPARTING,
     find: "      this.#views.save();\n",
     test: [
-      "lab/testkit/src/agreement/linear-hybster.test.ts",
+      "lab/testkit/src/agreement/linear-hybster.slow.test.ts",
       "linear-hybster, n = 3: whoever crashes at whatever moment of a view change",
     ],
   },
@@ -97,7 +97,7 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     file: LINEAGE,
     find: "      for (const viewChange of known.newView.viewChanges) open.push(viewChange.base);\n",
     test: [
-      "lab/testkit/src/agreement/linear-hybster.test.ts",
+      "lab/testkit/src/agreement/linear-hybster.slow.test.ts",
       "linear-hybster, n = 3: one that slept through views",
     ],
   },
@@ -121,7 +121,10 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     file: CHANGER,
     find: "    this.#timer.failed();\n    this.leave(view + 1);",
     replace: "    this.#timer.failed();",
-    test: ["lab/testkit/src/agreement/linear-hybster.test.ts", "linear-hybster, n = 3: views whose NewView"],
+    test: [
+      "lab/testkit/src/agreement/linear-hybster.slow.test.ts",
+      "linear-hybster, n = 3: views whose NewView",
+    ],
   },
   "joins-on-one": {
     title: "follows any single replica into a higher view",
@@ -130,7 +133,7 @@ export const VIEW_CHANGE_LIVENESS_BUGS: readonly PlantedBug[] = plant("single-li
     find: "return higher.length >= this.#oneCorrect ? (higher[0]?.to ?? null) : null;",
     replace: "return higher.length >= 1 ? (higher[0]?.to ?? null) : null;",
     test: [
-      "lab/testkit/src/agreement/linear-hybster.test.ts",
+      "lab/testkit/src/agreement/linear-hybster.slow.test.ts",
       "linear-hybster, n = 3: f replicas force nothing",
     ],
   },

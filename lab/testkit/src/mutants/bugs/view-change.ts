@@ -6,7 +6,7 @@ const VALIDITY = "packages/core/src/agreement/shared/trusted/validity.ts";
 const CHECKS = "packages/core/src/agreement/shared/trusted/checks.ts";
 const LINEAGE = "packages/core/src/agreement/shared/trusted/new-view-store.ts";
 const FORGED_VIEW_CHANGES = "lab/testkit/src/agreement/forged-view-changes.test.ts";
-const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.test.ts";
+const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.slow.test.ts";
 
 /** What view changes of Linear Hybster must not accept: the safety variants of hybster.md 14. */
 export const VIEW_CHANGE_SAFETY_BUGS: readonly PlantedBug[] = plant("single-linear-hybster", 3, {

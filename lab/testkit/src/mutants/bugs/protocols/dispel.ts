@@ -6,7 +6,7 @@ const TALLIES = "packages/core/src/ordering/tallies.ts";
 const BROADCAST_TEST = "packages/core/src/ordering/reliable-broadcast.test.ts";
 const CONSENSUS = `${FOLDER}/binary-consensus.ts`;
 const CONSENSUS_TEST = `${FOLDER}/binary-consensus.test.ts`;
-const REPAIR_TEST = "lab/testkit/src/dispel-repair.test.ts";
+const REPAIR_TEST = "lab/testkit/src/dispel-repair.slow.test.ts";
 
 export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
   "dispel-ready-alone": {
@@ -46,7 +46,7 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     source: "dispel.md 4",
     file: `${FOLDER}/epoch.ts`,
     find: "consensuses[proposer]?.giveUp();",
-    test: ["lab/testkit/src/dispel.test.ts", "a client whose replica has crashed"],
+    test: ["lab/testkit/src/dispel.slow.test.ts", "a client whose replica has crashed"],
   },
   "dispel-all-supports": {
     title: "ends a round with values that nobody correct has proposed",
@@ -70,7 +70,7 @@ export const DISPEL_BUGS: readonly PlantedBug[] = plant("dispel", 4, {
     file: `${FOLDER}/dispel.ts`,
     find: "propose in it any more.\n    this.#next = Math.max(this.#next, seq + 1);",
     replace: "propose in it any more.",
-    test: ["lab/testkit/src/complete/complete.test.ts", "dispel: whichever replica is down"],
+    test: ["lab/testkit/src/complete/complete.slow.test.ts", "dispel: whichever replica is down"],
   },
   "dispel-same-value": {
     title: "takes 0 into the next round whenever both values are supported",

@@ -10,7 +10,7 @@ const VOTER_TEST = `${FOLDER}/voter.test.ts`;
 const PACEMAKER_TEST = `${FOLDER}/pacemaker.test.ts`;
 const CHAIN_TEST = `${FOLDER}/chain.test.ts`;
 const FETCHING_TEST = `${FOLDER}/fetching.test.ts`;
-const CLUSTER = "lab/testkit/src/hotstuff.test.ts";
+const CLUSTER = "lab/testkit/src/hotstuff.slow.test.ts";
 
 /** Chained HotStuff. */
 export const HOTSTUFF_BUGS: readonly PlantedBug[] = plant("chained-hotstuff", 4, {
@@ -158,7 +158,7 @@ export const HOTSTUFF_BUGS: readonly PlantedBug[] = plant("chained-hotstuff", 4,
     find: "this.#belowRoot.get(digest)",
     replace: "undefined",
     test: [
-      "lab/testkit/src/faults/unstable-checkpoint.test.ts",
+      "lab/testkit/src/faults/unstable-checkpoint.slow.test.ts",
       "chained-hotstuff: a needed replica catches up",
     ],
   },

@@ -5,7 +5,7 @@ const CHECKS = "packages/core/src/agreement/hybster/checks.ts";
 const PHASE_TEST = "packages/core/src/agreement/hybster/commit-phase.test.ts";
 const CHECKS_TEST = "packages/core/src/agreement/hybster/checks.test.ts";
 const RULES_TEST = "lab/testkit/src/agreement/hybster-rules.test.ts";
-const SUITE = "lab/testkit/src/agreement/hybster.test.ts";
+const SUITE = "lab/testkit/src/agreement/hybster.slow.test.ts";
 
 /** The second phase of Hybster; its views are those of Linear Hybster, with the bugs planted there. */
 export const HYBSTER_BUGS: readonly PlantedBug[] = plant("single-hybster", 3, {

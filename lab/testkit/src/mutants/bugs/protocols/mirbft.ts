@@ -52,7 +52,7 @@ export const MIRBFT_BUGS: readonly PlantedBug[] = plant("mirbft", 4, {
     source: "mirbft.md 5",
     file: ORDERER,
     find: "    this.#callBack();\n",
-    test: ["lab/testkit/src/mirbft.test.ts", "mirbft with replica"],
+    test: ["lab/testkit/src/mirbft.slow.test.ts", "mirbft with replica"],
   },
   "mirbft-stolen-slot": {
     title: "votes for a proposal of who does not lead in that slot",

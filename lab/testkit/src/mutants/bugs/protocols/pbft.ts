@@ -10,7 +10,7 @@ const CHECKS = `${PBFT_FOLDER}/checks.ts`;
 const FAULT_MODEL = "packages/core/src/kernel/fault-model.ts";
 const OWN_NEW_VIEW = "lab/testkit/src/agreement/own-new-view.test.ts";
 const PBFT_DECISIONS = "lab/testkit/src/agreement/pbft-decisions.test.ts";
-const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.test.ts";
+const VIEW_CHANGE_MOMENTS = "lab/testkit/src/agreement/view-change-moments.slow.test.ts";
 
 /** PBFT, alone and under DQBFT. */
 export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
@@ -87,7 +87,7 @@ export const PBFT_BUGS: readonly PlantedBug[] = plant("single-pbft", 4, {
     file: PROPOSALS,
     find: "else context.port.persist(slot.seq, proposal);",
     replace: "this.#instance.context.port.note(slot.seq, proposal);",
-    test: ["lab/testkit/src/agreement/pbft.test.ts", "pbft, n = 4: what was not durable before a crash"],
+    test: ["lab/testkit/src/agreement/pbft.slow.test.ts", "pbft, n = 4: what was not durable before a crash"],
   },
   "pbft-view-not-durable": {
     title: "forgets in a crash that it has left its view",

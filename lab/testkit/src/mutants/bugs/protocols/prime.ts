@@ -5,7 +5,7 @@ const PRE_ORDERING = `${FOLDER}/pre-ordering.ts`;
 const PRE_ORDERING_TEST = `${FOLDER}/pre-ordering.test.ts`;
 const BOUNDS = `${FOLDER}/bounds.ts`;
 const BOUNDS_TEST = `${FOLDER}/bounds.test.ts`;
-const CLUSTER_TEST = "lab/testkit/src/prime.test.ts";
+const CLUSTER_TEST = "lab/testkit/src/prime.slow.test.ts";
 
 export const PRIME_BUGS: readonly PlantedBug[] = plant("prime", 4, {
   "prime-one-has-it": {

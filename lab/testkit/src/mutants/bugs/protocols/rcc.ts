@@ -8,7 +8,7 @@ const PROPOSING = `${FOLDER}/proposing.ts`;
 const FAILURE_DETECTOR = `${FOLDER}/failure-detector.ts`;
 const CONTRIBUTION_TEST = `${FOLDER}/contribution.test.ts`;
 const ROUNDS_TEST = `${FOLDER}/rounds.test.ts`;
-const CLUSTER = "lab/testkit/src/rcc.test.ts";
+const CLUSTER = "lab/testkit/src/rcc.slow.test.ts";
 
 const OVER_PBFT = plant("rcc", 4, {
   "rcc-round-early": {

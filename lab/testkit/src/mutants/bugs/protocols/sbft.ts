@@ -12,7 +12,7 @@ const PROPOSALS = "packages/core/src/agreement/shared/untrusted/proposals.ts";
 const FAULT_MODEL = "packages/core/src/kernel/fault-model.ts";
 const ATTACKS = "lab/testkit/src/agreement/sbft-attacks.test.ts";
 const VIEWS = "lab/testkit/src/agreement/sbft-views.test.ts";
-const CLUSTER = "lab/testkit/src/sbft-cluster.test.ts";
+const CLUSTER = "lab/testkit/src/sbft-cluster.slow.test.ts";
 
 /** SBFT, alone and under DQBFT. */
 export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
@@ -108,7 +108,7 @@ export const SBFT_BUGS: readonly PlantedBug[] = plant("single-sbft", 4, {
     file: `${SBFT_FOLDER}/patience.ts`,
     find: "Math.max(quorumTime, FADING * this.quorumTime)",
     replace: "Math.min(quorumTime, this.quorumTime)",
-    test: ["lab/testkit/src/sbft-patience.test.ts", "every slot takes the fast path"],
+    test: ["lab/testkit/src/sbft-patience.slow.test.ts", "every slot takes the fast path"],
   },
   "sbft-never-fast-again": {
     title:

@@ -1,4 +1,4 @@
-// The limits in the replicated state. `organisation-rooms.test.ts` has those that each replica keeps by itself.
+// The limits in the replicated state. `organisation-rooms.slow.test.ts` has those that each replica keeps by itself.
 
 import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { LEASE_LIMITS } from "@destiny/core/key-value/limits";
