@@ -55,6 +55,3 @@ export function testSeeds(fixed: readonly number[], { firstSeed }: TestScope = S
 export function seedsFrom(first: number, count: number): readonly number[] {
   return testSeeds(Array.from({ length: count }, (_, index) => first + index));
 }
-
-/** False: no run covers more cases than another. Only files under tests/ import this. */
-export const IS_FULL_RUN: boolean = false;
