@@ -8,7 +8,7 @@ const drawn = (name: string) => ({
   test: [`${TESTS}/drawn-programs.slow.test.ts`, name] as const,
 });
 const PLAIN = drawn("a plain state under the rules 0.7");
-const COLLECTIONS = drawn("ordered collections give no old result");
+const COLLECTIONS = drawn("ordered collections");
 
 /** Bugs in the record of what a query reads and a command writes, after which a shared result stays old. */
 export const RECORDED_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
