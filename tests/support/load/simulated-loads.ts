@@ -91,16 +91,19 @@ export class SimulatedLoad {
     this.#clients = Array.from({ length: load.clients }, () => this.#cluster.addClient(0));
     this.#send(() => [load.application.first]);
     for (let round = 0; round < WARMUP_ROUNDS; round += 1) this.#round();
-    this.#cluster.recordLetters();
   }
 
   /** Runs the counted rounds. */
   run(): { commands: number; slots: number; messages: number } {
     const executed = () => this.#cluster.replica(0).status().executed;
     const before = executed();
+    let messages = 0;
+    this.#cluster.world.network.watch(({ from, to }) => {
+      if (from < REPLICAS && to < REPLICAS) messages += 1;
+    });
     for (let round = 0; round < ROUNDS; round += 1) this.#round();
     const commands = ROUNDS * this.#load.clients * this.#load.bundle;
-    return { commands, slots: executed() - before, messages: this.#cluster.sent.length };
+    return { commands, slots: executed() - before, messages };
   }
 
   #round(): void {

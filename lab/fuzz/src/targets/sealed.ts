@@ -7,7 +7,12 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { assertSameBytes } from "../codecs.ts";
 import type { Parsers } from "../parser.ts";
 
-const LABEL = { name: "price", entry: "7", writer: "acme", readers: [{ organisation: "birch", role: "buyer" }] };
+const LABEL = {
+  name: "price",
+  entry: "7",
+  writer: "acme",
+  readers: [{ organisation: "birch", role: "buyer" }],
+};
 const FILE = `age-encryption.org/v1\n-> ${LABEL_STANZA}\nAAAA\n--- ${"A".repeat(43)}\ncontent`;
 
 function readHeader(file: Uint8Array): Uint8Array | undefined {

@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import perfHooks from "node:perf_hooks";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import { fromGenesis } from "./epoch-facts.ts";
 import { openLog, partLog } from "./logger.ts";
 import { createMetrics } from "./metrics.ts";
@@ -157,19 +157,17 @@ test("the process itself is measured where one replica is one process", async ()
 });
 
 test("the event loop's lag leaves out the period of the timer that measures it", async () => {
+  const histogram = Object.assign(perfHooks.createHistogram(), { enable: () => true });
+  vi.spyOn(perfHooks, "monitorEventLoopDelay").mockReturnValueOnce(histogram as never);
   const metrics = createMetrics({ processMetrics: true });
-  const lagOf = (text: string, name: string): number =>
+  // The timer's period is 100 ms.
+  for (const millis of [100, 400]) histogram.record(millis * 1e6);
+
+  const text = await metrics.text();
+  const lagOf = (name: string): number =>
     Number(new RegExp(`^nodejs_eventloop_lag_${name}_seconds (.+)$`, "m").exec(text)?.[1]);
-  // A busy machine can delay every sample of a short span.
-  const lowestLag = async (): Promise<number> => {
-    await sleep(450);
-    return lagOf(await metrics.text(), "min");
-  };
-  await expect.poll(lowestLag).toBeLessThan(0.05);
-  await sleep(250);
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 300);
-  await sleep(10);
-  expect(lagOf(await metrics.text(), "max")).toBeGreaterThan(0.15);
+  expect(lagOf("min")).toBeCloseTo(0, 2);
+  expect(lagOf("max")).toBeCloseTo(0.3, 2);
 });
 
 test("one event in 17 is timed, and all are counted", async () => {

@@ -1,6 +1,7 @@
 // Pins the results at level 9 on whichever Node runs the test. tests/lab/node-versions.soak.test.ts compares two versions.
 import { Random } from "@destiny/core/kernel/random";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { relativeCost } from "@destiny/testkit/processor-time";
 import { beforeAll, expect, onTestFinished, test } from "vitest";
 import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import type { Placed } from "../rule-sets/current/hosting.ts";
@@ -145,18 +146,20 @@ test("a catch counts the value that V8 has copied into the message", () => {
   expect((twice - short) / (long - short)).toBeCloseTo(2, 0);
 });
 
+/** Uses up the work of one call in an empty loop. */
+const reachLimit = (): void =>
+  expect(() => evaluate(9, ["(() => { for (;;); })()"])).toThrow("units of work");
+
 test("a loop that catches errors which quote a long text soon reaches its limit", () => {
   const often = catchingOften("for (;;) try { Map.prototype.get.call(text); } catch {}", 1e7);
-  const before = process.cpuUsage();
-  expect(() => evaluate(9, [often])).toThrow("units of work");
-  expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
+  const run = () => expect(() => evaluate(9, [often])).toThrow("units of work");
+  expect(relativeCost(run, reachLimit)).toBeLessThan(50);
 });
 
 test("the time of a catch does not grow with a message that the service has set", () => {
   const often = catchingOften("error.message = at + text; throw error", 1e7);
-  const before = process.cpuUsage();
-  expect(evaluate(9, [often, often, often]).map(({ result }) => result)).toEqual([1, 1, 1]);
-  expect(process.cpuUsage(before).user).toBeLessThan(1_000_000);
+  const run = () => expect(evaluate(9, [often, often, often]).map(({ result }) => result)).toEqual([1, 1, 1]);
+  expect(relativeCost(run, reachLimit)).toBeLessThan(6);
 });
 
 test("level 8 keeps the results of this Node", () => {

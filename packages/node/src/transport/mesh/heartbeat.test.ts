@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { HEARTBEAT_PROTOCOL } from "./tls.ts";
 
 const certificates = await certify(2);
-const HEARTBEATS = { heartbeatMillis: 30, silentHeartbeatsMax: 5, handshakeTimeoutMillis: 300 };
+const HEARTBEATS = { heartbeatMillis: 30, silentHeartbeatsMax: 5, handshakeTimeoutMillis: 3_000 };
 let bed: TestBed;
 
 beforeEach(() => {

@@ -14,7 +14,7 @@ import { parse } from "./syntax.ts";
 type Call = (self: unknown, name: PropertyKey, ...args: unknown[]) => unknown;
 
 const ROUNDS = Number(process.env["DESTINY_PATTERN_ROUNDS"] ?? 500);
-const SEED = Number(process.env["DESTINY_PATTERN_SEED"] ?? 1);
+const SEED = Number(process.env["DESTINY_TEST_SEED"] ?? 1);
 const EMAIL = /^[^\s@]+@[^\s@]+\.[^\s@]+$/;
 const statics = Object.getOwnPropertyDescriptors(RegExp);
 const sourceMember = Object.getOwnPropertyDescriptor(RegExp.prototype, "source")!;

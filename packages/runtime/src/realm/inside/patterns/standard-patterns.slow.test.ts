@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { relativeCost } from "@destiny/testkit/processor-time";
 import { randomPatterns } from "@destiny/testkit/random-patterns";
 import { expect, test } from "vitest";
 import { RealmProgram } from "../../realm-program.ts";
@@ -10,7 +11,7 @@ import { casesOf, charactersOf } from "./unicode.ts";
 import TABLES from "./unicode-17.json" with { type: "json" };
 
 const ROUNDS = Number(process.env["DESTINY_PATTERN_ROUNDS"] ?? 300);
-const SEED = Number(process.env["DESTINY_PATTERN_SEED"] ?? 1);
+const SEED = Number(process.env["DESTINY_TEST_SEED"] ?? 1);
 
 /** A constructed pattern runs in the matcher for its first short texts, and after a long one in V8 where it can. */
 const OBSERVE = `(source, flags, texts) => {
@@ -121,10 +122,9 @@ test("a pattern that V8 may not know has its source, also in its copies", () => 
 });
 
 test("a source that V8 may not know is decoded once", () => {
-  const before = process.cpuUsage().user;
   const code = 'for (;;) RegExp("(?i:" + "a".repeat(2_000) + ")").test("")';
-  expect(() => atLevel9(code)).toThrow("exceeded its limit");
-  expect(process.cpuUsage().user - before).toBeLessThan(1e6);
+  const reachLimit = (loop: string) => () => expect(() => atLevel9(loop)).toThrow("exceeded its limit");
+  expect(relativeCost(reachLimit(code), reachLimit("for (;;);"))).toBeLessThan(50);
 });
 
 test("split gives any flags to the constructor of a subclass", () => {
