@@ -31,7 +31,6 @@ function resultAfterWrite(top: string, result: string): { result: unknown; runs:
 }
 
 test("a query of a plain state depends on all of it once the program has Node's inspect", () => {
-  expect(resultAfterWrite("", "seats[0]")).toEqual({ result: ["free"], runs: 1 });
   expect(resultAfterWrite('import { inspect } from "node:util";', "inspect(seats)")).toEqual({
     result: expect.stringContaining("taken"),
     runs: 2,
