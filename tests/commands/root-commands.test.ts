@@ -1,3 +1,4 @@
+import { spawnSync } from "node:child_process";
 import {
   chownSync,
   existsSync,
@@ -28,6 +29,15 @@ const USER = 4_242;
 const REFUSAL = `belongs to user ${USER}`;
 const IS_ROOT = process.getuid?.() === 0;
 
+/** Root can act as another user only if that user can read Node and this checkout. */
+const CAN_BECOME_USER =
+  IS_ROOT &&
+  spawnSync(process.execPath, ["--check", join(import.meta.dirname, "../../bin/destiny.mjs")], {
+    uid: USER,
+    gid: USER,
+    cwd: "/",
+  }).status === 0;
+
 /** A folder of this user, in a folder that everybody may enter. */
 function folderOf(uid: number): string {
   const folder = mkdtempSync(join(tmpdir(), "destiny-owner-"));
@@ -43,7 +53,7 @@ function ownersIn(folder: string): Set<string> {
   return new Set(entries.map(({ uid, gid }) => `${uid}:${gid}`));
 }
 
-test.runIf(IS_ROOT)("root leaves in another user's folder only files of that user", async () => {
+test.runIf(CAN_BECOME_USER)("root leaves in another user's folder only files of that user", async () => {
   const home = folderOf(USER);
   const replica = join(home, "cluster/replica-0");
   await succeeds("init", "--replicas", "3", "--dir", join(home, "cluster"));
@@ -69,6 +79,18 @@ test.runIf(IS_ROOT)("root leaves in another user's folder only files of that use
     stderr: expect.stringContaining(`sudo -u '#${USER}'`),
   });
 });
+
+test.runIf(CAN_BECOME_USER)(
+  "a file that only root can read is named, with the user who needs it",
+  async () => {
+    const list = join(folderOf(0), "clients.txt");
+    writeFileSync(list, "");
+    expect(await destiny("init", "--clients", list, "--dir", join(folderOf(USER), "cluster"))).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining(`runs as that user, who cannot read ${list}`),
+    });
+  },
+);
 
 test.runIf(IS_ROOT)("another user's link does not lead root's rights into root's folder", async () => {
   const target = folderOf(0);

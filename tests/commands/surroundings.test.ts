@@ -66,3 +66,16 @@ test("a preload of NODE_OPTIONS runs only in the main thread of the process that
   // The process replaces itself, and its last program must have the preloads too.
   expect(places.slice(-2)).toEqual(expected);
 });
+
+test("a client with destiny/typescript runs beside a required preload, which stays in the main thread", () => {
+  writeFileSync(
+    join(folder, "agent.cjs"),
+    'require("node:assert").ok(require("node:worker_threads").isMainThread);',
+  );
+  writeFileSync(join(folder, "client.ts"), 'console.error("argument", process.argv[2] as string);');
+  const loader = new URL("typescript.js", LIBRARY);
+  expect(inShell(`NODE_OPTIONS="--require ./agent.cjs" "$NODE" --import ${loader} client.ts first`)).toEqual({
+    status: 0,
+    stderr: "argument first\n",
+  });
+});

@@ -24,23 +24,32 @@ Examples:
 
 const program = new Command("npm run soak --")
   .description("run simulations, fuzzers, planted bugs and tests with new seeds, drawn at random")
-  .argument("[texts...]", "draw only the pieces whose kind or name contains one of these texts")
+  .argument("[texts...]", "draw only the pieces of these kinds, or whose names contain these texts")
   .option("--minutes <n>", "how long to run", whole(1, 100_000), 60)
   .option("--jobs <n>", "how many pieces run at a time", whole(1, 1_000), availableParallelism())
   .option("--list", "print the pieces, and run none")
   .addHelpText("after", ABOUT)
+  // Status 1 means that a piece has failed.
+  .exitOverride(({ exitCode }) => process.exit(exitCode && 2))
   .parse();
 const options = program.opts<{ minutes: number; jobs: number; list?: true }>();
 
 const labelOf = ({ kind, name }: Piece): string => `${kind}: ${name}`;
 const everyPiece = allPieces();
-const unknown = program.args.find((text) => !everyPiece.some((piece) => labelOf(piece).includes(text)));
+const kinds = new Set(everyPiece.map(({ kind }) => kind));
+const selects = (text: string, { kind, name }: Piece): boolean =>
+  kinds.has(text) ? kind === text : name.includes(text);
+const unknown = program.args.find((text) => !everyPiece.some((piece) => selects(text, piece)));
 if (unknown !== undefined)
-  program.error(`error: no piece has "${unknown}" in its kind or name: --list prints all`, { exitCode: 2 });
+  program.error(`error: "${unknown}" is no kind and in no piece's name: --list prints all`);
 const pieces = everyPiece.filter(
-  (piece) => program.args.length === 0 || program.args.some((text) => labelOf(piece).includes(text)),
+  (piece) => program.args.length === 0 || program.args.some((text) => selects(text, piece)),
 );
 
+// A reader such as `head` may close the output early.
+process.stdout.on("error", (error: NodeJS.ErrnoException) => {
+  if (error.code !== "EPIPE") throw error;
+});
 if (options.list) printLine(pieces.map(labelOf).join("\n"));
 else await soak();
 

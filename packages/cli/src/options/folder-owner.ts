@@ -16,7 +16,7 @@ const NO_GROUP = 65_534;
 /** An argument or option names a path if its placeholder has one of these words. */
 const PATH_WORDS = /\b(files?|folders?|module|export|source)\b/;
 
-/** Options that name a file which no command changes. Root may take such a file from anybody's folder. */
+/** Options that name a file which no command changes. Their folders do not decide which user runs the command. */
 const ONLY_READ = new Set([
   ...["--program", "--protocol", "--with", "--from", "--cluster", "--genesis", "--cards"],
   ...["--clients", "--access", "--signer", "--evidence", "--policy", "--certificates"],
@@ -51,6 +51,7 @@ export function actAsFolderOwner(command: Command): void {
   };
   if (command.name() === "lock") refuse("the locked command would lose root's rights too");
   if (invocation() !== process) refuse("the command runs inside another program");
+  const inputs = inputsOf(command);
   try {
     become(owned);
     accessSync(fileURLToPath(import.meta.url), constants.R_OK);
@@ -60,7 +61,24 @@ export function actAsFolderOwner(command: Command): void {
       `${describe(owned)}, and root cannot act as that user (${errorText(error)}): run this command as that user, with a Node and a Destiny that this user can read`,
     );
   }
+  const unreadable = inputs.find((path) => !isReadable(path));
+  if (unreadable !== undefined)
+    throw new UsageError(
+      `${describe(owned)}, so this command runs as that user, who cannot read ${unreadable}: name a copy that the user can read`,
+    );
   note(`destiny: ${describe(owned)}, so this command runs as that user`);
+}
+
+/** The existing files that the options of {@link ONLY_READ} name. */
+function inputsOf(command: Command): string[] {
+  return command.options
+    .filter(({ long = "" }) => ONLY_READ.has(long))
+    .flatMap((option) => command.opts()[option.attributeName()])
+    .filter((value) => typeof value === "string" && isReadable(value));
+}
+
+function isReadable(path: string): boolean {
+  return unlessFailing(() => accessSync(path, constants.R_OK) ?? true) === true;
 }
 
 /** The files and folders that a command may change, or whose links and code it may follow. */

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { isMainThread } from "node:worker_threads";
 import { parseNodeOptions } from "@destiny/system/process/node-options";
 
 /** The program and its arguments, before the loader of a service rewrites `process.argv`. */
@@ -21,7 +22,7 @@ export function restartWith(options: readonly string[]): void {
  * `module.register` starts for a service's code, and no option prevents that. It does not repeat an `--import`.
  */
 export function confinePreloads(): void {
-  if (Symbol.for(CONFINED) in process || process.send !== undefined) return;
+  if (Symbol.for(CONFINED) in process || process.send !== undefined || !isMainThread) return;
   if (confinedOptions() !== undefined) restartWith([]);
 }
 

@@ -2,6 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FORMAT_NAME } from "@destiny/node/host/export/format";
+import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { expect, onTestFinished, test } from "vitest";
 import { NoRoomError } from "./export-file.ts";
 import { keepExports } from "./keep-exports.ts";
@@ -65,4 +66,22 @@ test.each([
   ).catch((error: Error) => error.message);
   expect(outcome).toBe(isWhole ? "whole" : "incomplete");
   expect(readdirSync(folder).sort()).toEqual(namesOf(after));
+});
+
+test("the newest whole export is told by its contents, and not by its name", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "destiny-keep-"));
+  const bed = await ExportBed.make();
+  onTestFinished(() => {
+    rmSync(folder, { recursive: true });
+    bed.remove();
+  });
+  const tree = treeOf(0);
+  const whole = bytesOf(await bed.header(tree), tree);
+  for (const [time, bytes] of [whole, whole, whole.subarray(0, -1), whole.subarray(0, -1)].entries()) {
+    writeFileSync(join(folder, `${time}.export`), bytes);
+    utimesSync(join(folder, `${time}.export`), time, time);
+  }
+  const keeping = { out: join(folder, "4.export"), count: 14, log: () => undefined, freeBytes: () => 0 };
+  await expect(keepExports(keeping, async () => undefined)).rejects.toThrow(NoRoomError);
+  expect(readdirSync(folder).sort()).toEqual(["1.export", "3.export"]);
 });

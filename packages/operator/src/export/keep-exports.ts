@@ -1,6 +1,12 @@
 import { existsSync, readdirSync, rmSync, statfsSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
-import { INCOMPLETE_ENDING, looksLikeExport, NoRoomError, targetOfDraft } from "./export-file.ts";
+import {
+  INCOMPLETE_ENDING,
+  looksLikeExport,
+  NoRoomError,
+  readExportFile,
+  targetOfDraft,
+} from "./export-file.ts";
 
 /** The room that is made, in sizes of the last export: one for the next, and one for a replica on the disk. */
 const ROOM_IN_EXPORTS = 2;
@@ -18,6 +24,7 @@ export interface Keeping {
 interface Kept {
   readonly path: string;
   readonly size: number;
+  /** What the name says. */
   readonly isWhole: boolean;
 }
 
@@ -35,22 +42,24 @@ export async function keepExports<T>(
   deleteAbandoned(out);
   const earlier = exportsBeside(out);
   const size = earlier[0]?.size ?? 0;
-  const spare = inOrderOfDeletion(earlier);
-  const deleteOne = (): void => {
-    for (const { path } of spare.splice(0, 1)) {
-      rmSync(path);
-      log(`${path} is deleted early, because the disk is nearly full`);
-    }
+  let spare: Kept[] | undefined;
+  /** Returns false if no export may go. */
+  const deleteOne = async (): Promise<boolean> => {
+    spare ??= await inOrderOfDeletion(earlier);
+    const path = spare.shift()?.path;
+    if (path === undefined) return false;
+    rmSync(path);
+    log(`${path} is deleted early, because the disk is nearly full`);
+    return true;
   };
-  while (spare.length > 0 && freeBytes(folder) < ROOM_IN_EXPORTS * size) deleteOne();
+  while (freeBytes(folder) < ROOM_IN_EXPORTS * size) if (!(await deleteOne())) break;
   if (freeBytes(folder) < size)
     throw new NoRoomError(
       `${folder} has no room for another export of ${size} bytes: make room, or move the last export elsewhere`,
     );
   const attempt = (): Promise<T> =>
-    save(out + INCOMPLETE_ENDING).catch((error: unknown) => {
-      if (!(error instanceof NoRoomError) || spare.length === 0) throw error;
-      deleteOne();
+    save(out + INCOMPLETE_ENDING).catch(async (error: unknown) => {
+      if (!(error instanceof NoRoomError && (await deleteOne()))) throw error;
       return attempt();
     });
   const saved = await attempt();
@@ -63,10 +72,20 @@ export async function keepExports<T>(
 }
 
 /** Those that may make room: the incomplete ones first, and of each kind the oldest first. */
-function inOrderOfDeletion(exports: readonly Kept[]): Kept[] {
-  const newestWhole = exports.find(({ isWhole }) => isWhole);
+async function inOrderOfDeletion(exports: readonly Kept[]): Promise<Kept[]> {
+  const named = exports.filter(({ isWhole }) => isWhole);
+  const newestWhole = (await firstWholeOf(named)) ?? named[0];
   const spare = exports.slice(1).filter((each) => each !== newestWhole);
   return spare.reverse().sort((one, other) => Number(one.isWhole) - Number(other.isWhole));
+}
+
+/** Reads the files, because a damaged export, or an incomplete one that was made without `--keep`, has an ordinary name. */
+async function firstWholeOf(exports: readonly Kept[]): Promise<Kept | undefined> {
+  for (const each of exports) {
+    const facts = await readExportFile(each.path).catch(() => undefined);
+    if (facts !== undefined && !facts.attachments?.absent) return each;
+  }
+  return undefined;
 }
 
 /** The newest comes first. */
