@@ -7,7 +7,7 @@ const IGNORED = ["**/node_modules/**", "**/dist/**", ...(IS_SOAK ? [] : ["**/*.s
 /** Unit tests that `npm test` leaves out. */
 const COSTLY = ["{packages,lab}/*/src/**/*.{slow,soak}.test.ts"];
 
-/** Only a hang reaches this limit, also at the lowest priority on a busy machine. */
+/** Only a hang reaches this limit, also on a slow and busy machine. */
 const HANG_MS = 1_200_000;
 
 /** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
