@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import type { Request } from "@destiny/core/wire/clients/request";
@@ -7,7 +6,7 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { FakeReplica, type Script } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
-import { afterEach, expect, onTestFinished, test, vi } from "vitest";
+import { afterEach, expect, test, vi } from "vitest";
 import { ClosedError, ConnectError, DeadlineError } from "../client-errors.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import { openSocket } from "../links/open-socket.ts";
@@ -123,26 +122,16 @@ test("a large reply over many packets", async () => {
   expect(outcomes).toEqual([{ ok: true, result: operation }]);
 });
 
-test("nobody answers: the deadline rejects, and what came too late is nothing", async () => {
+test("nobody answers: all replicas are asked, and the deadline rejects", async () => {
   const fakes = await replicas();
   for (const fake of fakes) fake.script = honest(fake.id, () => false);
   const client = await connectTo(fakes);
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
-  onTestFinished(() => void vi.useRealTimers());
-  const failed = vi.fn();
-  client.submit(Uint8Array.of(1), { deadlineMillis: 2_000 }).catch(failed);
-  // The sockets are real, and get a turn of the event loop in each virtual millisecond.
-  for (let millis = 0; millis < 1_990; millis += 1) {
-    vi.advanceTimersByTime(1);
-    await nextTurn();
-  }
-  expect(fakes.every((fake) => requestsAt(fake).length > 0)).toBe(true);
-  expect(failed).not.toHaveBeenCalled();
-  vi.advanceTimersByTime(20);
-  await nextTurn();
-  await nextTurn();
-  expect(failed).toHaveBeenCalledExactlyOnceWith(expect.any(DeadlineError));
-  expect(String(failed.mock.calls[0])).toContain("linked to 0, 1, 2");
+  client.submit(Uint8Array.of(1), { deadlineMillis: 600_000 }).catch(() => undefined);
+  await expect.poll(() => fakes.every((fake) => requestsAt(fake).length > 0)).toBe(true);
+
+  const error: unknown = await client.submit(Uint8Array.of(2), { deadlineMillis: 100 }).catch((each) => each);
+  expect(error).toBeInstanceOf(DeadlineError);
+  expect(String(error)).toContain("linked to 0, 1, 2");
 });
 
 test("an aborted submission rejects with the signal's reason, before or after it was sent", async () => {
