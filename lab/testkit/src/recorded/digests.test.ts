@@ -45,3 +45,11 @@ test.each([
   for (const [level, digest] of Object.entries(digests))
     expect(run.epoch(Number(level)), `level ${level}`).toBe(digest);
 });
+
+test.each([
+  { name: "the store", workload: STORE, digests: ["912f2673c51f205a", "88d7a7e4de4e2d56"] },
+  { name: "collections in key order", workload: ORDERED, digests: ["5438d1b531c7f1a9", "26eac9156e57c8f0"] },
+])("two epochs of $name at level 9 have the states and results of 0.9.0", ({ workload, digests }) => {
+  const run = new LongRun(workload, 1);
+  expect([run.epoch(9), run.epoch(9)]).toEqual(digests);
+});

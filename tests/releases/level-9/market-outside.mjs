@@ -1,0 +1,4 @@
+import { marketWith } from "./services.mjs";
+
+// A service that may use files runs outside the realm.
+export default marketWith({ allow: ["files"] });

@@ -1,0 +1,3 @@
+import { marketWith } from "./services.mjs";
+
+export default marketWith({});

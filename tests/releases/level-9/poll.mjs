@@ -1,0 +1,3 @@
+import { pollWith } from "./services.mjs";
+
+export default pollWith({});
