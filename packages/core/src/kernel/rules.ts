@@ -7,7 +7,9 @@
  */
 
 /** The highest level that this version supports. New clusters get this level. */
-export const NEWEST_FEATURE_LEVEL = 9;
+export const NEWEST_FEATURE_LEVEL = 10;
+/** The lowest level that this version executes. It still reads and verifies what lower levels have stored. */
+export const OLDEST_FEATURE_LEVEL: number = NEWEST_FEATURE_LEVEL - 1;
 
 /** For each rule, the lowest level that has the rule. */
 const FIRST_LEVEL = {
@@ -341,6 +343,10 @@ const FIRST_LEVEL = {
   describedUploads: 9,
   /** An argument may have the reference to an attachment that the command does not take. */
   takenReferences: 9,
+  /** A definition without `rules` has the rules "0.7". At level 9 it has weaker ones, which this version lacks. */
+  defaultRules: 10,
+  /** An epoch records the level at which the service's version came into force. Level 9 cannot read that. */
+  versionLevels: 10,
 } as const;
 
 /**
