@@ -51,4 +51,9 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
   /** Sources of certified reads in addition to the event log. */
   readonly readSources?: readonly ReadSource[] | undefined;
   readonly history?: HistoryObserver | undefined;
+  /**
+   * Whether execution goes on however many checkpoints are not stable, as in the authors' program of MirBFT.
+   * Only simulations set it, equally at all replicas: memory and disk then have no bound.
+   */
+  readonly unboundedCheckpoints?: boolean | undefined;
 }
