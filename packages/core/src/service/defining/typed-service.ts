@@ -13,9 +13,9 @@ import type { Invocation } from "../interface/invocation.ts";
 import { MalformedOperation, type PagedState, type Service, type ServiceId } from "../interface/service.ts";
 import type { ServiceDescription } from "../interface/service-description.ts";
 import {
-  checkLevelFits,
   type KeptLevels,
   type RulesName,
+  refuseEarlierRules,
   rulesInForce,
   serviceRulesOf,
 } from "../interface/service-rules.ts";
@@ -72,6 +72,7 @@ export class TypedService<State> implements Service {
   #awaitsFounding = false;
 
   constructor(id: ServiceId, parts: ServiceParts<State>) {
+    refuseEarlierRules({ ...id, rules: parts.rules });
     this.id = id;
     this.#behaviour = behaviourOf(serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules));
     this.#parts = parts;
@@ -229,7 +230,6 @@ export class TypedService<State> implements Service {
     const [serviceLevel, realmLevel] = kept;
     const rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
     this.#behaviour = behaviourOf(rules);
-    checkLevelFits(rules);
     this.#heldState.rules = rules;
     const taggedVersion = this.#behaviour.tagsVersions ? this.id.version : undefined;
     this.#declarations = { ...this.#parts, taggedVersion };

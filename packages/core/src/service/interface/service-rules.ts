@@ -102,17 +102,8 @@ export function checkRulesName(name: RulesName | undefined): RulesName | undefin
   );
 }
 
-/** The rules of a version that names none and comes into force at this feature level. */
-function ruleSetAt(featureLevel = 1): RuleSet {
-  return RULE_SETS[Math.min(Math.max(featureLevel, 1) - 1, RULE_SETS.indexOf("unnamed"))] as RuleSet;
-}
-
 /** The rules of a version in a cluster of this feature level. */
-export function serviceRulesOf(
-  featureLevel = 1,
-  set: RuleSet = ruleSetAt(featureLevel),
-  realmLevel?: number,
-): ServiceRules {
+export function serviceRulesOf(featureLevel = 1, set: RuleSet = "0.7", realmLevel?: number): ServiceRules {
   const place = RULE_SETS.indexOf(set);
   const own = Object.entries(FIRST_SET).map(([name, first]) => [name, place >= RULE_SETS.indexOf(first)]);
   const released = rulesOf({ featureLevel: place + 1 });
@@ -122,11 +113,8 @@ export function serviceRulesOf(
 }
 
 /** The rules of an epoch's version, which may name its own. */
-export function rulesInForce(
-  { featureLevel, serviceLevel, realmLevel }: ServiceLevels,
-  named?: RulesName,
-): ServiceRules {
-  return serviceRulesOf(featureLevel, named ?? ruleSetAt(serviceLevel ?? featureLevel), realmLevel);
+export function rulesInForce({ featureLevel, realmLevel }: ServiceLevels, named?: RulesName): ServiceRules {
+  return serviceRulesOf(featureLevel, named, realmLevel);
 }
 
 /** Whether the indexes of a version, by default one with the newest rules, are built before it comes into force. */
@@ -138,13 +126,22 @@ export function isPreparedAt(
   return preparedVersions && currentRules;
 }
 
-/** Throws a `ConfigurationError` for rules that the replicas of a released level would not follow. */
-export function checkLevelFits({ set, level }: ServiceRules): void {
-  const needed = set === "0.7" ? 7 : 6;
-  if (level >= needed || set === ruleSetAt(level)) return;
+/** Whether a version names rules that no longer run. It can still be the predecessor of another version. */
+export function namesEarlierRules({ rules = "0.7" }: { readonly rules?: RulesName | undefined }): boolean {
+  return rules !== "0.7";
+}
+
+/** Throws a `ConfigurationError` for a version that can only be a predecessor. */
+export function refuseEarlierRules(definition: {
+  readonly name: string;
+  readonly version: string;
+  readonly rules?: RulesName | undefined;
+}): void {
+  if (!namesEarlierRules(definition)) return;
+  const { name, version, rules } = definition;
   throw new ConfigurationError(
-    `the service names the rules "${set}", for which the cluster needs feature level ${needed} and has ${level}: ` +
-      "first raise the level alone, with destiny upgrade",
+    `version ${version} of ${name} names the rules "${rules}", which Destiny no longer runs. ` +
+      "If a cluster has this version, run destiny migrate --check on its folder. Otherwise delete rules from the definition",
   );
 }
 

@@ -39,7 +39,7 @@ export type StateRules = Pick<ServiceRules, "plainReferences" | "checkedOptions"
 /** The rules for conversions: those of the level, with plain references, and with collections as the named rules have them. */
 export function setupRulesAt(featureLevel: number | undefined, named?: RuleSet): StateRules {
   const { listableValues, currentRules } = serviceRulesOf(featureLevel, named);
-  return { ...serviceRulesOf(featureLevel), listableValues, currentRules, plainReferences: true };
+  return { ...serviceRulesOf(featureLevel, "unnamed"), listableValues, currentRules, plainReferences: true };
 }
 
 /** Serialization and deserialization of a state that is not plain data. */

@@ -153,7 +153,7 @@ export function mayBeReleased(source: ModuleSource, epoch: EpochTerms): boolean 
   const levels = parametersOf(epoch);
   if (!rulesOf(levels).separateSteps || (levels.serviceLevel ?? levels.realmLevel) !== undefined) return true;
   const modules = resultOrCause(source);
-  return typeof modules === "string" || !modules.some(({ content }) => /["'`]0\.7["'`]/.test(content));
+  return typeof modules === "string";
 }
 
 /** As `loadInRealm`, for a program with a version of earlier rules. */
