@@ -58,7 +58,7 @@ const intoReleased = {
   severity: "error",
   from: { pathNot: [TESTS, "/released/", ...seams] },
   // The client's top folder of this name has public modules.
-  to: { path: "^(packages|lab)/.*/released/", pathNot: "^packages/client/src/released/" },
+  to: { path: "^(packages|lab)/.*/released/" },
 };
 
 /** The rules by which each subfolder imports only those before it, and none of the files beside it. */
@@ -215,7 +215,7 @@ export default {
         path: "^packages/cli/src/",
         pathNot: [TESTS, "^packages/cli/src/(up/|dev/dev-openers|commands/(run/up|back-up/export)\\.ts$)"],
       },
-      to: { path: "^packages/client/src/(calls/open-client\\.ts$|released/)" },
+      to: { path: "^packages/client/src/calls/open-client\\.ts$" },
     },
     {
       name: "product-without-the-lab",

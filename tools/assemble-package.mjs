@@ -67,18 +67,19 @@ function addBuilt(name) {
   }
 }
 
-/** Each workspace stays a package of its own name: programs that import it link it (docs/older-versions.md). */
+/** The manifest gives a workspace its version. Version files import the workspace `destiny` through its exports. */
 function addManifest(name) {
-  const {
-    name: fullName,
-    version,
-    license,
-    exports: inCheckout,
-  } = JSON.parse(readFileSync(join(root, placeOf(name), "package.json"), "utf8"));
+  const given = JSON.parse(readFileSync(join(root, placeOf(name), "package.json"), "utf8"));
   // The package has no sources, so the condition that leads to them is left out.
-  const built = Object.entries(inCheckout).map(([path, { source: _, ...targets }]) => [path, targets]);
-  const exports = { ...Object.fromEntries(built), "./*": { types: "./dist/*.d.ts", default: "./dist/*.js" } };
-  const manifest = { name: fullName, version, license, type: "module", exports };
+  const built = Object.entries(given.exports).map(([path, { source: _, ...targets }]) => [path, targets]);
+  const exports = name === "destiny" ? Object.fromEntries(built) : {};
+  const manifest = {
+    name: given.name,
+    version: given.version,
+    license: given.license,
+    type: "module",
+    exports,
+  };
   writeFileSync(join(lib, name, "package.json"), `${JSON.stringify(manifest, undefined, 2)}\n`);
 }
 

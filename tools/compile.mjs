@@ -3,7 +3,7 @@
 // Node takes about a millisecond to load a module, and a replica has 450. So the modules that a program needs are merged into a
 // few files, `dist/merged-*.js`. Every source file still has a file of its own name in dist, which re-exports from the merged file,
 // so there is one instance of each module however it is imported.
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { isAbsolute, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
@@ -179,22 +179,9 @@ function chunkFileOf({ name, moduleIds }) {
   return `${outputOf(pathOf(moduleIds.at(-1)))}-shared.js`;
 }
 
-/** Released imports of `@destiny/node` whose modules are the operator's, which no source of the node may import. */
-const RELEASED_IMPORTS = Object.entries({
-  "packages/node/dist/cluster/local-cluster": "packages/operator/src/local/local-cluster.ts",
-  "packages/node/dist/configuration/init-cluster": "packages/operator/src/init/init-cluster.ts",
-});
-
 const sources = SHIPPED.flatMap(sourcesOf);
 const { output } = await build({
-  input: {
-    ...Object.fromEntries(sources.map((path) => [outputOf(path), join(ROOT, path)])),
-    // Preloads that make a coordinator faulty import this module by its path in version 0.5.0.
-    "packages/core/dist/replica/request-handler": join(
-      ROOT,
-      "packages/core/src/replica/intake/request-handler.ts",
-    ),
-  },
+  input: Object.fromEntries(sources.map((path) => [outputOf(path), join(ROOT, path)])),
   platform: "node",
   resolve: { conditionNames: ["source", "node", "import"], mainFields: ["module", "main"] },
   external: (id, importer = "") =>
@@ -227,7 +214,6 @@ for (const name of SHIPPED) {
     const path = `${placeOf(name)}/dist/${file.replaceAll(sep, posix.sep)}`;
     const isForBrowsers =
       /\/(gateway\/dist\/page\/|commands\/dist\/viewer\/|destiny\/dist\/browser(-age)?\.js)/.test(path);
-    if (RELEASED_IMPORTS.some(([released]) => path.startsWith(`${released}.`))) continue;
     const declared = /^(.*)\.d\.ts(\.map)?$/.exec(file)?.[1];
     // Without its record of the last build, tsc writes the declarations again if their source comes back.
     if (declared !== undefined && !existsSync(join(ROOT, placeOf(name), "src", `${declared}.ts`)))
@@ -235,13 +221,6 @@ for (const name of SHIPPED) {
         rmSync(join(ROOT, placeOf(name), "dist", stale), { force: true });
     if (/\.js(\.map)?$/.test(path) && !written.has(path) && !isForBrowsers) rmSync(join(ROOT, path));
   }
-}
-
-for (const [path, source] of RELEASED_IMPORTS) {
-  const folder = posix.dirname(path);
-  const text = `export * from "${posix.relative(folder, outputOf(source))}.js";\n`;
-  mkdirSync(join(ROOT, folder), { recursive: true });
-  for (const ending of [".js", ".d.ts"]) writeFileSync(join(ROOT, path + ending), text);
 }
 
 // The test kit is not shipped, so it is compiled file by file, and has no effect on what is merged.

@@ -223,7 +223,7 @@ const clientParts = [
   ...["client-errors", "idempotency-key", "token-text", "cluster-description", "cluster-file", "store"],
   ...["verify-certificate", "proof-verifier", "epochs", "keys", "users", "proofs"],
   ...["verify-entry", "verify-reply", "evidence", "sealed"],
-  ...["attachments", "ranking", "session", "links", "reads", "events", "calls", "live", "released"],
+  ...["attachments", "ranking", "session", "links", "reads", "events", "calls", "live"],
 ];
 export const clientPartMayImport = inOrder(clientParts);
 

@@ -1,5 +1,5 @@
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { useCluster } from "../support/clusters/use-cluster.ts";
 
 const shared = useCluster();

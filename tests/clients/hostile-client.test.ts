@@ -1,11 +1,11 @@
 import { join } from "node:path";
-import { connect } from "@destiny/client/client";
-import { KeyValueClient } from "@destiny/client/key-value-client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { encodePut } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/clients/reply";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { keyOf, RawClient, requestOf } from "../support/faults/raw-client.ts";
 import { until } from "../support/until.ts";
@@ -44,7 +44,7 @@ function refusals(client: RawClient): RefusalCode[] {
 }
 
 test("a key that the genesis does not list is refused with that reason", async () => {
-  const attempt = connect({ cluster: cluster.local.description, connectMillis: 2_000 });
+  const attempt = openClient({ cluster: cluster.local.description, connectMillis: 2_000 });
   await expect(attempt).rejects.toThrow(/its key is not in the genesis/);
   raw = await RawClient.open(cluster, 0);
   raw.send({ type: "hello", cluster: cluster.local.description.cluster, client: otherName });

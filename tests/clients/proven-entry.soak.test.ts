@@ -1,10 +1,10 @@
 import { withEarlier } from "@destiny/client/epochs/vouching";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { fetchEntry, verifyEntry } from "@destiny/client/verify-entry";
 import { replyToJson } from "@destiny/client/verify-reply";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { verifyProof } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
 import { until } from "../support/until.ts";

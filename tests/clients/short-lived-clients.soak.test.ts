@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 
 const CLIENTS_MAX = 8;

@@ -1,8 +1,8 @@
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { LinkPool, type LinkSource } from "@destiny/client/links/link-pool";
 import { decodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { useCluster } from "../support/clusters/use-cluster.ts";
 
 const shared = useCluster();

@@ -1,5 +1,5 @@
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterEach, expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { CLUSTER_SIZE, LAST } from "../support/clusters/test-cluster.ts";
 import { FaultScene } from "../support/faults/fault-scene.ts";
 import { pause, until } from "../support/until.ts";

@@ -1,8 +1,8 @@
 // The times of these cases are judged in lab/check/src/slow/held-requests.test.ts.
 import { setTimeout } from "node:timers/promises";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 
 let cluster: TestCluster;

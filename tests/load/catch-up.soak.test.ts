@@ -1,5 +1,5 @@
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { CLUSTER_SIZE, LAST, OTHERS, TestCluster } from "../support/clusters/test-cluster.ts";
 import { Load } from "../support/load/load.ts";
 import { pause } from "../support/until.ts";

@@ -1,11 +1,11 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
-import type { Client } from "@destiny/client/client";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { LinkPool } from "@destiny/client/links/link-pool";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import { expect, onTestFinished, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 
 const REPLICAS = [0, 1, 2];

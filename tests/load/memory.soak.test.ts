@@ -1,9 +1,9 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { resourceUse } from "@destiny/operator/local/resource-use";
 import { expect, onTestFinished, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { until } from "../support/until.ts";
 

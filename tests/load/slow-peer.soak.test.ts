@@ -1,7 +1,7 @@
 import type { TLSSocket } from "node:tls";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { resourceUse } from "@destiny/operator/local/resource-use";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { CLUSTER_SIZE, LAST, OTHERS, TestCluster } from "../support/clusters/test-cluster.ts";
 import { greet } from "../support/faults/byzantine-peer.ts";
 import { until } from "../support/until.ts";

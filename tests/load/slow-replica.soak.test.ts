@@ -1,5 +1,5 @@
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { expect, onTestFinished, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { DelayingProxy } from "../support/faults/delaying-proxy.ts";
 import { Load } from "../support/load/load.ts";

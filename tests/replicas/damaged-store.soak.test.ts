@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { runUntilItEnds } from "../support/clusters/run-replica.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { until } from "../support/until.ts";

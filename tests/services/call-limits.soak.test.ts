@@ -1,12 +1,12 @@
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import type { Client } from "@destiny/client/client";
-import { serviceClient } from "@destiny/client/service-client";
+import type { Client } from "@destiny/client/calls/client";
 import { Random } from "@destiny/core/kernel/random";
 import { defineService } from "@destiny/core/service/define-service";
 import { entryPath } from "@destiny/node/process/launch";
 import { expect, onTestFinished, test } from "vitest";
+import { callCommand } from "../support/clients/call-command.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { EARLY_NODE, installedNode } from "../support/other-node.ts";
 import { CURRENT } from "../support/releases/released-builds.ts";
@@ -96,7 +96,7 @@ class Caller {
   /** The result, or the error's message. */
   async call(name: string, given: unknown = 0): Promise<unknown> {
     try {
-      const { value } = await serviceClient(this.#client, INTERFACE).command(name, given as never);
+      const value = await callCommand(this.#client, INTERFACE, name, given as never);
       this.successes += 1;
       return value;
     } catch (error) {

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { serviceClient } from "@destiny/client/service-client";
 import { defineService } from "@destiny/core/service/define-service";
 import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ledger } from "../../examples/ledger/service.ts";
+import { callCommand } from "../support/clients/call-command.ts";
 import { FOUNDER } from "../support/clusters/founder.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { until } from "../support/until.ts";
@@ -56,9 +56,8 @@ test("a service that is not deterministic is named in the log of every replica, 
   try {
     const client = await unsteady.client();
     const service = defineService({ name: "unsteady", initial: () => ({}), commands: { note: () => null } });
-    const notes = serviceClient(client, service);
     // One by one, so that they fill slots up to a checkpoint.
-    const writer = setInterval(() => void notes.command("note").catch(() => undefined), 100);
+    const writer = setInterval(() => void callCommand(client, service, "note").catch(() => undefined), 100);
     const said = (id: number): number =>
       unsteady.log(id).split("states differ after the same commands").length - 1;
     await until("all say so", () => [0, 1, 2].every((id) => said(id) > 0), 60_000).finally(() =>

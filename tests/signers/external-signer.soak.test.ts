@@ -1,8 +1,8 @@
 // The life of one cluster, in order. It is founded with a signer on disk (r0), a signer in memory (r1) and an embedded signer (r2).
 import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
-import { type Client, connect } from "@destiny/client/client";
+import type { Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { parseClusterDescription } from "@destiny/client/cluster-description";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { toHex } from "@destiny/core/wire/hex";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { instanceCountOf } from "@destiny/node/genesis/genesis";
@@ -12,6 +12,7 @@ import { SignerTlsServer } from "@destiny/signer/connection/tls-server";
 import { NODE_CRYPTOGRAPHY as cryptography } from "@destiny/signer/cryptography";
 import { boundKey, drawExternalKeys } from "@destiny/signer/external-keys";
 import { afterAll, beforeEach, expect, onTestFailed, test, vi } from "vitest";
+import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { followAndAudit } from "../support/clusters/audited.ts";
 import { LOOPBACK, SignerBed } from "../support/signers/signer-bed.ts";
 import { until } from "../support/until.ts";
@@ -143,7 +144,7 @@ test("a replica waits for its signer, stops meanwhile when told to, and serves o
   await bed.says("r0", "waiting for the external signer");
   await Promise.all([bed.startSigner("s0"), startInMemory(keys)]);
   await Promise.all(["r0", "r1", "r2"].map((name) => serves(name)));
-  client = await connect({
+  client = await openClient({
     cluster: parseClusterDescription(bed.json("cluster/client.json")),
     deadlineMillis: 120_000,
   });

@@ -1,11 +1,11 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { connect } from "@destiny/client/client";
-import { serviceClient } from "@destiny/client/service-client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { defineService } from "@destiny/core/service/define-service";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { callCommand } from "../support/clients/call-command.ts";
 import { Command, destiny } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
@@ -51,9 +51,9 @@ async function up(...more: string[]): Promise<Command> {
 }
 
 async function add(amount: number): Promise<number> {
-  const client = await connect({ cluster: new LocalCluster(join(folder, "cluster")).description });
+  const client = await openClient({ cluster: new LocalCluster(join(folder, "cluster")).description });
   try {
-    return (await serviceClient(client, SUM).command("add", amount)).value;
+    return await callCommand(client, SUM, "add", amount);
   } finally {
     await client.close();
   }

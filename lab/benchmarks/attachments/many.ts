@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describeContent } from "@destiny/client/attachments/object";
-import { connect as connectClient } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { type Announcement, encodeAnnouncement } from "@destiny/core/wire/attachments";
 import { Control } from "@destiny/core/wire/clients/control-operations";
 import { toHex } from "@destiny/core/wire/hex";
@@ -52,7 +52,7 @@ export async function measureMany({ count }: Options): Promise<object> {
 async function fill(cluster: LocalCluster, count: number, hasAttachments: boolean): Promise<void> {
   const key = join(cluster.directory, "client.key");
   const db = await connect(cluster.directory, { key });
-  const client = await connectClient({ cluster: cluster.description, seed: readClientKey(key) });
+  const client = await openClient({ cluster: cluster.description, seed: readClientKey(key) });
   const attach = async (texts: readonly string[]): Promise<void> => {
     const objects = await Promise.all(texts.map((text) => placeFile(cluster, text)));
     await Promise.all(
@@ -92,7 +92,7 @@ async function placeFile(cluster: LocalCluster, text: string): Promise<Announcem
 /** Adds some rows, and gives the time from the request for a checkpoint until that is stable. */
 async function checkpointMillis(cluster: LocalCluster): Promise<number> {
   const db = await connect(cluster.directory);
-  const client = await connectClient({ cluster: cluster.description });
+  const client = await openClient({ cluster: cluster.description });
   for (let slot = 0; slot < SLOTS; slot += 1) await files(db).note(randomIds(20));
   const millis = await millisOf(async () => {
     const { seq } = await client.submit(Uint8Array.of(Control.Checkpoint));

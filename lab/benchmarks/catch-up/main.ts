@@ -3,7 +3,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
-import { connect } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { StopList } from "@destiny/node/host/setup/stop-list";
 import { requestCheckpoint } from "@destiny/operator/export/request-checkpoint";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
@@ -87,7 +87,7 @@ async function run({ keys, threads, rounds, statusMillis }: Options): Promise<vo
 
 /** Returns the slot of the checkpoint. */
 async function fillAndTakeCheckpoint(cluster: LocalCluster, keys: number): Promise<number> {
-  const client = await connect({ cluster: cluster.description, deadlineMillis: 120_000 });
+  const client = await openClient({ cluster: cluster.description, deadlineMillis: 120_000 });
   await fill(cluster, client, keys, VALUE_BYTES);
   const { slot, stop } = await requestCheckpoint(client, new AbortController().signal);
   while ((await cluster.status(0)).stable < slot) await sleep(POLL_MILLIS);

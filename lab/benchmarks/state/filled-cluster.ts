@@ -1,6 +1,6 @@
 // A cluster on this machine with a large state.
 import { note } from "@destiny/cli/output/print";
-import type { Client } from "@destiny/client/client";
+import type { Client } from "@destiny/client/calls/client";
 import { encodePut } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";

@@ -2,7 +2,8 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { formatTable, note, printJson, printLine } from "@destiny/cli/output/print";
-import { type Client, connect } from "@destiny/client/client";
+import type { Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { HOT_BYTES_MAX } from "@destiny/core/state-tree/hot-nodes";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
@@ -130,7 +131,7 @@ async function measure(keys: number, minutes: number): Promise<Row> {
   for (let id = 0; id < REPLICAS; id += 1) setSmallCache(join(cluster.replicaDirectory(id), "replica.json"));
   try {
     await cluster.start();
-    const client = await connect({ cluster: cluster.description, deadlineMillis: 120_000 });
+    const client = await openClient({ cluster: cluster.description, deadlineMillis: 120_000 });
     await fill(cluster, client, keys, VALUE_BYTES);
     const puts = await putScattered(cluster, client, keys);
     const load = minutes === 0 ? null : await putUntil(pause(60_000 * minutes), cluster, client, keys);

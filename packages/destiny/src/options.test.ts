@@ -1,6 +1,4 @@
 import { openClient } from "@destiny/client/calls/open-client";
-import { connect as connectLower } from "@destiny/client/client";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
@@ -85,7 +83,6 @@ test.each<[wrong: string, meant: string, call: (options: never) => unknown]>([
   ["authenticaton", "authentication", (options) => lab.pbft(options)],
   ["orders", "order", (options) => lab.dqbft(options)],
   ["rotate", "rotates", (options) => lab.mirbft(lab.sbft, options)],
-  ["pipelines", "pipeline", (options) => connectLower(options)],
 ])("the option %s is refused, and %s is suggested", async (wrong, meant, call) => {
   const calling = async () => call({ [wrong]: 1 } as never);
   await expect(calling()).rejects.toThrow(`no option "${wrong}" (did you mean "${meant}"?)`);
@@ -98,7 +95,7 @@ test("event refuses a schema, which it would not check, and collection refuses o
 
 test("the lower client library refuses an unknown option", async () => {
   const client = await openClient({ cluster, links, awaitReplicas: false });
-  const put = new KeyValueClient(client).put("k", "v", { ifAbsent: true, deadlineMillis: 50 } as never);
+  const put = client.submit(Uint8Array.of(0), { ifAbsent: true, deadlineMillis: 50 } as never);
   await expect(put).rejects.toThrow('no option "ifAbsent"');
   await client.close();
 });

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
-import { type Client, connect } from "@destiny/client/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -87,7 +88,7 @@ export class TestCluster {
 
   /** A client, closed with the cluster. It stays where its key belongs as long as that replica serves it. */
   async client(options: Partial<ConnectOptions> = {}): Promise<Client> {
-    const client = await connect({ cluster: this.local.description, coordinator: "assigned", ...options });
+    const client = await openClient({ cluster: this.local.description, coordinator: "assigned", ...options });
     this.#clients.push(client);
     return client;
   }

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { KeyValueClient } from "../clients/key-value-client.ts";
 import type { TestCluster } from "../clusters/test-cluster.ts";
 import { until } from "../until.ts";
 import type { FaultScene } from "./fault-scene.ts";

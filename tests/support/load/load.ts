@@ -1,9 +1,9 @@
-import type { Client } from "@destiny/client/client";
-import { KeyValueClient } from "@destiny/client/key-value-client";
+import type { Client } from "@destiny/client/calls/client";
 import { verifyReply } from "@destiny/client/verify-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeValue, encodeGet } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { KeyValueClient } from "../clients/key-value-client.ts";
 import type { TestCluster } from "../clusters/test-cluster.ts";
 import { until } from "../until.ts";
 import { Pace } from "./pace.ts";

@@ -1,6 +1,6 @@
 import type { Action, Answer } from "@destiny/check/linearizability/history";
-import { KeyValueClient } from "@destiny/client/key-value-client";
 import { Random } from "@destiny/core/kernel/random";
+import { KeyValueClient } from "../clients/key-value-client.ts";
 import type { TestCluster } from "../clusters/test-cluster.ts";
 import { pause, until } from "../until.ts";
 import { History, now } from "./history.ts";

@@ -1,6 +1,7 @@
-import { type Client, connect } from "@destiny/client/client";
+import type { Client } from "@destiny/client/calls/client";
+import { openClient } from "@destiny/client/calls/open-client";
 import { parseClusterDescription } from "@destiny/client/cluster-description";
-import { KeyValueClient } from "@destiny/client/key-value-client";
+import { KeyValueClient } from "../clients/key-value-client.ts";
 import { pause, until } from "../until.ts";
 
 const DEADLINE_MILLIS = 120_000;
@@ -15,7 +16,7 @@ export class Writers {
 
   async start(first: object): Promise<void> {
     for (const name of ["a", "b", "c"]) {
-      const client = await connect({
+      const client = await openClient({
         cluster: parseClusterDescription(first),
         deadlineMillis: DEADLINE_MILLIS,
       });

@@ -1,9 +1,9 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Client } from "@destiny/client/client";
-import { serviceClient } from "@destiny/client/service-client";
+import type { Client } from "@destiny/client/calls/client";
 import { defineService } from "@destiny/core/service/define-service";
+import { callCommand } from "../clients/call-command.ts";
 
 const LIBRARY = new URL("../../../packages/destiny/dist/index.js", import.meta.url).href;
 const ID = { name: "editable", version: "1" };
@@ -39,8 +39,8 @@ export class EditableService {
   }
 
   /** Runs one of its commands. */
-  async call(client: Client, name: "edited" | "count"): Promise<unknown> {
-    return (await serviceClient(client, INTERFACE).command(name)).value;
+  call(client: Client, name: "edited" | "count"): Promise<unknown> {
+    return callCommand(client, INTERFACE, name);
   }
 
   [Symbol.dispose](): void {

@@ -180,11 +180,6 @@ export class Client {
     return this.#reader;
   }
 
-  /** @deprecated Has no effect. */
-  get graceMillis(): number {
-    return this.#parts.pool.graceMillis ?? 0;
-  }
-
   /** Whether the link to the coordinator is up. */
   get isLinked(): boolean {
     return this.#links.get(this.coordinator ?? -1)?.up === true;

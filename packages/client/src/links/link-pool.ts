@@ -39,8 +39,6 @@ export interface LinkSource {
   isWelcoming?(replica: ReplicaId): boolean;
   /** Whether the links serve one client only, so that closing one frees a place at its replica. */
   readonly isExclusive?: boolean;
-  /** @deprecated Has no effect. */
-  readonly graceMillis?: number;
   /**
    * Notifies clients of each later epoch, in which replica ids may differ. If absent, the clients stay in
    * their first epoch.

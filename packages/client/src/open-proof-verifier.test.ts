@@ -9,10 +9,10 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test, vi } from "vitest";
-import { clusterDescriptionToJson, parseClusterDescription } from "../cluster-description.ts";
-import { toVerifiedReply } from "../proofs/verified-reply.ts";
-import { verifyReply } from "../verify-reply.ts";
-import { openProofVerifier } from "./open-proof-verifier.ts";
+import { clusterDescriptionToJson, parseClusterDescription } from "./cluster-description.ts";
+import { openProofVerifier } from "./proof-verifier.ts";
+import { toVerifiedReply } from "./proofs/verified-reply.ts";
+import { verifyReply } from "./verify-reply.ts";
 
 const scripted = new ScriptedCluster(3);
 const address = (id: number) => ({ id, clientHost: "::1", clientPort: 1, fingerprint: "00".repeat(32) });
