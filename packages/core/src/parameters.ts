@@ -140,6 +140,8 @@ export interface Parameters {
    * The feature level, which says which changes to results, digests and messages apply. It is 1 if absent.
    */
   readonly featureLevel?: number | undefined;
+  /** The feature level at which the version of a user's service came into force. See {@link versionLevelOf}. */
+  readonly versionLevel?: number | undefined;
   /**
    * The feature level whose rules the service's version keeps, if that version names none and was in force
    * before level 6.
@@ -181,6 +183,20 @@ export interface Parameters {
    */
   readonly replies?: "proven" | "plain" | undefined;
 }
+
+/**
+ * The feature level at which an epoch's version of the service came into force. An epoch below level 10 has no
+ * record, and its version counts as one of level 9.
+ */
+export function versionLevelOf({
+  featureLevel = 1,
+  versionLevel,
+}: Partial<Pick<Parameters, "featureLevel" | "versionLevel">>): number {
+  return versionLevel ?? Math.max(featureLevel, UNRECORDED_VERSION_LEVEL);
+}
+
+/** The last feature level whose epochs have no `versionLevel`. */
+export const UNRECORDED_VERSION_LEVEL = 9;
 
 /** The style of replies in a cluster with this protocol and these parameters. */
 export function repliesOf(

@@ -25,7 +25,6 @@ test("where sizes were not counted, the time stands in for them", () => {
   const texts = [answer(["report", 20_000, 0, 120], ["yearly", 20_000, 0, 840])];
   expect(forecast(texts, "1", { limitsLevel: 7 })).toMatch(/upgrade:\n {2}yearly: about 80%\nCalls fail/);
   expect(forecast(texts)).toContain("report: about 80%");
-  expect(forecast(texts, "1", { featureLevel: 8 })).toContain("report: about 240%");
 });
 
 test("the time of a call counts only if its sizes were not counted, and then also after a raise", () => {

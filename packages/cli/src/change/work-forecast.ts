@@ -12,9 +12,8 @@ import { printable } from "../output/user-text.ts";
 import type { ChangeOptions } from "./change-options.ts";
 import { readAsAdministrator } from "./version-in-force.ts";
 
-/** What everyday code may count in a millisecond, where sizes were not counted. Level 7 counts none, and level 8 has higher prices. */
+/** What everyday code may count in a millisecond, where sizes were not counted. */
 const UNITS_PER_MILLI = 4_000;
-const EARLIER_UNITS_PER_MILLI: Readonly<Record<number, number>> = { 7: 0, 8: 12_000 };
 const NAME_LENGTH_MAX = 100;
 
 /** The lines to print before a raise or a new version. Empty for other changes, and without a limit of work. */
@@ -38,9 +37,7 @@ export function describeForecast(
   const unknown = "it is not known whether a function is near its limit of work after this upgrade";
   const reports = texts.flatMap((text) => parsePeaks<WorkReport>(text) ?? []);
   if (reports.length === 0)
-    return [
-      `${unknown}: only replicas from 0.9.0 on tell that, and only to a --key that may read the history`,
-    ];
+    return [`${unknown}: the replicas tell that only to a --key that may read the history`];
   const version = next.service?.version ?? "";
   const limits = reports
     .map((each) => Object(each.limits)[version])
@@ -67,10 +64,7 @@ export function describeForecast(
   ];
 }
 
-/**
- * `millis` is the longest call whose sizes were not counted, so it is 0 if all were. A function has both figures
- * after a raise from level 7, and then its costliest call may be one from before the raise.
- */
+/** `millis` is the longest call whose sizes were not counted, so it is 0 if all were. */
 function shareOf(
   [units, withSizes, millis]: Peak,
   workMax: number,
@@ -79,8 +73,7 @@ function shareOf(
   const limits = keptLimitsOf({ ...callLimitsOf({}), workMax }, parameters.limitsLevel);
   // A version without a limit has only times.
   const plain = units || 1_000 * millis;
-  const estimate = millis * (EARLIER_UNITS_PER_MILLI[parameters.featureLevel ?? 0] ?? UNITS_PER_MILLI);
-  return shareOfLimit(limits, plain, Math.max(withSizes, estimate));
+  return shareOfLimit(limits, plain, Math.max(withSizes, millis * UNITS_PER_MILLI));
 }
 
 const percentOf = (share: number): string =>

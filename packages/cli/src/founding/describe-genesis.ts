@@ -315,6 +315,7 @@ function unusualParameters(genesis: Genesis): Record<string, unknown> {
     ...DEFAULT_RETENTION,
     ...newClusterParameters(genesis.replicas.length),
     replies: "proven",
+    ...(genesis.parameters.versionLevel !== undefined && { versionLevel: genesis.parameters.featureLevel }),
   };
   const found: Record<string, unknown> = {
     ...DEFAULT_RETENTION,

@@ -7,15 +7,16 @@ import { quotaOf } from "./quota.ts";
 
 const RAISE = "raise the level with destiny upgrade";
 
-/** The parameters that a raise records, with the lowest feature level that has each. */
+/** The parameters that only some feature levels have, with the lowest and the highest of those levels. */
 const RECORDED = [
-  ["serviceLevel", 6],
-  ["uncountedCollections", 6],
-  ["realmLevel", 7],
-  ["repeatsInitial", 7],
-  ["storageLevel", 7],
-  ["sharedGlobals", 8],
-  ["limitsLevel", 9],
+  ["serviceLevel", 6, 9],
+  ["uncountedCollections", 6, Infinity],
+  ["realmLevel", 7, 9],
+  ["repeatsInitial", 7, 9],
+  ["storageLevel", 7, 9],
+  ["sharedGlobals", 8, 9],
+  ["limitsLevel", 9, 9],
+  ["versionLevel", 10, Infinity],
 ] as const;
 
 /** Throws {@link ConfigurationError} if a genesis has a field or a parameter that its feature level lacks. */
@@ -66,8 +67,9 @@ function flawOfRecords({ parameters, organisations, sealingKeys }: Genesis): str
     return `organisations need feature level 8: ${RAISE}`;
   if (sealingKeys !== undefined && !rulesOf(parameters).sealingKeys)
     return `sealing keys need feature level 8: ${RAISE}`;
-  for (const [name, level] of RECORDED)
-    if (parameters[name] !== undefined && rulesOf(parameters).level < level)
-      return `"${name}" needs feature level ${level}, and this cluster has a lower level: drop it`;
+  const { featureLevel = 1 } = parameters;
+  for (const [name, lowest, highest] of RECORDED)
+    if (parameters[name] !== undefined && (featureLevel < lowest || featureLevel > highest))
+      return `feature level ${featureLevel} has no parameter "${name}": drop it`;
   return null;
 }

@@ -2,6 +2,7 @@ import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { COMPOSITIONS } from "@destiny/core/own/definition";
 import type { Parameters } from "@destiny/core/parameters";
+import { UNRECORDED_VERSION_LEVEL } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
 import { QUOTA_LIMITS } from "@destiny/core/replica/state/quota/quota-limits";
 import { KEPT_BYTES_MAX } from "@destiny/core/replica/state/retention/kept-replies";
@@ -119,6 +120,7 @@ const parametersShape: z.ZodType<Parameters> = z.strictObject({
       `is above ${NEWEST_FEATURE_LEVEL}, the highest level of this version: install a newer Destiny`,
     )
     .optional(),
+  versionLevel: whole(UNRECORDED_VERSION_LEVEL, NEWEST_FEATURE_LEVEL).optional(),
   serviceLevel: whole(3, 5).optional(),
   realmLevel: whole(6, NEWEST_FEATURE_LEVEL).optional(),
   repeatsInitial: z.boolean().optional(),

@@ -52,7 +52,7 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
     );
   }
   checkOrganisations(basis.epochs, current, intent);
-  const { start: _, ...kept } = intent.type === "upgrade" ? upgraded(current, intent, basis.epochs) : current;
+  const { start: _, ...kept } = intent.type === "upgrade" ? upgraded(current, intent) : current;
   const seats = nextSeats(basis, current, intent);
   const administrators =
     intent.type === "admins" ? intent.administrators : (current.administrators ?? firstAdministrators);

@@ -7,12 +7,11 @@ import { partsOf } from "@destiny/node/genesis/owners";
 import { type Quota, quotaOf } from "@destiny/node/genesis/quota";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import type { Outline } from "@destiny/runtime/program/version-file/outline";
-import type { UpgradeSteps } from "./kept-behaviour.ts";
 import { type ClientsIntent, nextClients } from "./next-clients.ts";
 import { type Admission, isAdmitted } from "./organisations/admit.ts";
 import { areRecorded, type Recording } from "./organisations/records.ts";
 import { isRetired, type Retirement } from "./organisations/retire.ts";
-import { upgraded } from "./upgraded.ts";
+import { type Upgrade, upgraded } from "./upgraded.ts";
 
 /** The keys that approve changes, in hex, and how many of them must. */
 export type AdministratorKeys = NonNullable<Genesis["administrators"]>;
@@ -53,23 +52,11 @@ type Subject =
   | { readonly type: "sealing-keys" }
   | { readonly type: "quota"; readonly quota: Quota }
   | { readonly type: "admins"; readonly administrators: AdministratorKeys }
-  /**
-   * An upgrade of the service or of the feature level. With neither field, the feature level rises to the
-   * newest.
-   */
   | ({
       readonly type: "upgrade";
-      /** The digest of the program that has this version of the service. */
-      readonly programDigest?: string | undefined;
-      /** The modules behind that digest, if it is the digest of a version file. */
+      /** The modules behind `programDigest`, if that is the digest of a version file. */
       readonly modules?: Outline | undefined;
-      /**
-       * The digest of feature level 4 of the same program. If that is in force, `programDigest` may replace
-       * it.
-       */
-      readonly sourceDigest?: string | undefined;
-      readonly featureLevel?: number | undefined;
-    } & UpgradeSteps);
+    } & Upgrade);
 
 /** The members whose machines the intent removes or alters. */
 export function membersOf(current: Genesis, intent: Intent): readonly number[] {
@@ -127,6 +114,6 @@ export function isInForce(epochs: readonly Genesis[], current: Genesis, intent: 
     case "quota":
       return isDeepStrictEqual(quotaOf(intent.quota), quotaOf(current.parameters));
     case "upgrade":
-      return isDeepStrictEqual(upgraded(current, intent, epochs), current);
+      return isDeepStrictEqual(upgraded(current, intent), current);
   }
 }

@@ -3,17 +3,16 @@ import { ChangeError } from "./change-error.ts";
 import type { Survey } from "./survey.ts";
 
 /**
- * Whether f + 1 members run a version outside its realm for this cause, by default the version in force. Fewer members could
+ * Whether f + 1 members run a version outside its realm, by default the version in force. Fewer members could
  * lie, and so weaken the limits of work. For the version in force, the result is false only if all members
  * run it in the realm, and otherwise undefined: a silent member may depend on the present setting.
  */
 export function isReportedOutside(
   { programs = [], current }: Pick<Survey, "programs" | "current">,
   version: string | undefined = current.service?.version,
-  cause: "outsideRealm" | "beforeRealm" = "outsideRealm",
 ): boolean | undefined {
-  const answers = programs.map(({ [cause]: versions, services }) =>
-    versions?.includes(version ?? services[0]?.version ?? ""),
+  const answers = programs.map(({ outsideRealm, services }) =>
+    outsideRealm?.includes(version ?? services[0]?.version ?? ""),
   );
   const count = (answer: boolean): number => answers.filter((each) => each === answer).length;
   const { n, oneCorrect } = faultsOfGenesis(current);

@@ -2,8 +2,9 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
-import type { Parameters } from "@destiny/core/parameters";
+import { type Parameters, versionLevelOf } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
+import { hasStorageAccount } from "@destiny/core/replica/state/retention/retention";
 import type { Organisation } from "@destiny/core/replica/state/users/organisations";
 import { toHex } from "@destiny/core/wire/hex";
 import { mergeNames } from "@destiny/node/genesis/client-names";
@@ -193,7 +194,7 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
   const parameters = {
     ...quotaOf(old.parameters),
     ...plan.parameters,
-    ...parametersFor(old, plan.program === undefined),
+    ...inheritedParameters(old, plan.program === undefined),
   };
   return {
     ...plan,
@@ -206,9 +207,8 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     sealingKeys: old.sealingKeys,
     // The old cluster's servers are no members of the new one.
     history: chooseHistory(plan.history, { ...historyOf(old), auditors: auditorsWithoutServer(old) }),
-    removedClients: rulesOf(parameters).clientChanges ? excludedAfter(old) : undefined,
-    // A restore raises the store's level.
-    parameters: rulesOf(old.parameters).storageAccount ? parameters : withEarlierRetentions(parameters),
+    removedClients: excludedAfter(old),
+    parameters: hasStorageAccount(old.parameters) ? parameters : withEarlierRetentions(parameters),
   };
 }
 
@@ -224,31 +224,17 @@ function excludedAfter(old: Genesis): string[] | undefined {
   return excluded.length === 0 ? undefined : keysOfKind(excluded, "client", "gateway");
 }
 
-/**
- * The parameters that the state's content depends on. A user's service keeps its level and its rules, and the
- * built-in store gets the newest level.
- */
-export function parametersFor(old: Genesis, isStore: boolean): Partial<Parameters> {
-  const { featureLevel, pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, serviceLevel } =
+/** The parameters that a restore fixes: the newest feature level, and those on which the state's content depends. */
+export function inheritedParameters(old: Genesis, isStore: boolean): Partial<Parameters> {
+  const { pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, uncountedCollections } =
     parametersOf(old);
-  const { uncountedCollections, realmLevel, repeatsInitial, sharedGlobals, storageLevel } = old.parameters;
-  const optional = Object.entries({
-    eventsKept,
-    eventBytesKept,
-    clockTolerance,
-    serviceLevel,
-    uncountedCollections,
-    realmLevel,
-    repeatsInitial,
-    sharedGlobals,
-    limitsLevel: old.parameters.limitsLevel,
-    storageLevel,
-  });
+  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance, uncountedCollections });
   return {
     pipeline,
     clientsMax,
     treeFrom: 0,
-    featureLevel: isStore ? NEWEST_FEATURE_LEVEL : featureLevel,
+    featureLevel: NEWEST_FEATURE_LEVEL,
+    ...(!isStore && { versionLevel: versionLevelOf(old.parameters) }),
     ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
   };
 }

@@ -4,7 +4,12 @@ import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Parameters } from "@destiny/core/parameters";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { isSameService } from "@destiny/runtime/program/program";
-import { type OpenedExport, openExport, parametersFor, type RestoreOptions } from "../export/restore.ts";
+import {
+  inheritedParameters,
+  type OpenedExport,
+  openExport,
+  type RestoreOptions,
+} from "../export/restore.ts";
 
 /** The file of an export, and how to read it. */
 export type ExportChoice = Omit<RestoreOptions, "plan" | "log">;
@@ -46,16 +51,7 @@ export async function openFirstState(genesis: Genesis, choice: ExportChoice): Pr
 function changedTerms(old: Genesis, genesis: Genesis): string[] {
   const { service = KEY_VALUE } = genesis;
   const parameters = parametersOf(genesis);
-  const isRaised =
-    isSameService(service, KEY_VALUE) && parameters.featureLevel !== parametersOf(old).featureLevel;
-  const absent = {
-    serviceLevel: undefined,
-    realmLevel: undefined,
-    repeatsInitial: undefined,
-    sharedGlobals: undefined,
-    limitsLevel: undefined,
-  };
-  const kept = Object.entries({ ...absent, ...parametersFor(old, isRaised) });
+  const kept = Object.entries(inheritedParameters(old, isSameService(service, KEY_VALUE)));
   return [
     ...(old.service === undefined || isSameService(old.service, service) ? [] : ["service"]),
     ...(isDeepStrictEqual(toPlainJson(old.founding), toPlainJson(genesis.founding)) ? [] : ["founding data"]),

@@ -3,6 +3,7 @@ import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson, SEALING_KEYS_MAX } from "@destiny/client/cluster-description";
 import { rulesOf } from "@destiny/core/kernel/rules";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { newClusterParameters, type Parameters } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import type { Json } from "@destiny/core/service/values/canonical-json";
@@ -41,6 +42,7 @@ import { protocolFileOf } from "@destiny/node/genesis/own-protocol";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
+import { isSameService } from "@destiny/runtime/program/program";
 import { TRANSLATIONS_FILE } from "@destiny/runtime/realm/translations";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
 import { withAccessRules } from "./access-file.ts";
@@ -245,19 +247,7 @@ async function dealKeysAndAddresses(
 /**
  * The parameters of a new cluster: the defaults for its size, and the chosen ones. Throws
  * `ConfigurationError` if these do not go together.
- *
- * @public
  */
-export function newParameters(
-  protocol: string,
-  n: number,
-  chosen?: Partial<Parameters>,
-  isOutsideRealm = false,
-): Parameters {
-  return plannedParameters(protocol, n, { parameters: chosen ?? {}, isOutsideRealm });
-}
-
-/** As {@link newParameters}, with all that a plan says about its program. */
 export function plannedParameters(
   protocol: string,
   n: number,
@@ -265,15 +255,17 @@ export function plannedParameters(
     parameters: chosen,
     isOutsideRealm,
     sharesGlobals,
-  }: Pick<ClusterPlan, "parameters" | "isOutsideRealm" | "sharesGlobals">,
+    service = KEY_VALUE,
+  }: Pick<ClusterPlan, "parameters" | "isOutsideRealm" | "sharesGlobals" | "service">,
 ): Parameters {
   const parameters = withReplies(newClusterParameters(n, chosen));
   faultsOf(protocol, n, parameters.slowReplicas);
   checkParametersFit(parameters);
-  const { serviceRealm, separateGlobals } = rulesOf(parameters);
+  const { versionLevels, level } = rulesOf(parameters);
   return {
-    ...(isOutsideRealm && serviceRealm && { uncountedCollections: true }),
-    ...(sharesGlobals && separateGlobals && { sharedGlobals: true }),
+    ...(isOutsideRealm && { uncountedCollections: true }),
+    ...(sharesGlobals && !versionLevels && { sharedGlobals: true }),
+    ...(versionLevels && !isSameService(service, KEY_VALUE) && { versionLevel: level }),
     ...parameters,
   };
 }

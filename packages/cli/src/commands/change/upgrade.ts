@@ -1,4 +1,4 @@
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import {
@@ -7,7 +7,6 @@ import {
   reportedProgramOf,
 } from "@destiny/operator/changes/reported-program";
 import { outsideWarningsOf } from "@destiny/operator/changes/review/realm-remarks";
-import { offersOf } from "@destiny/operator/changes/separate-steps";
 import type { Survey } from "@destiny/operator/changes/survey";
 import { upgraded } from "@destiny/operator/changes/upgraded";
 import { describeLaterProgram } from "@destiny/operator/local/describe-program";
@@ -17,7 +16,7 @@ import { digestOfOutline, type Outline, outlineOf } from "@destiny/runtime/progr
 import { sharesGlobals } from "@destiny/runtime/program/version-file/shared-globals";
 import { digestAt, hasDigest } from "@destiny/runtime/program/version-file/version-digest";
 import { Command, Option } from "commander";
-import { type ChangeOptions, clusterWords, withDraftOptions } from "../../change/change-options.ts";
+import { type ChangeOptions, withDraftOptions } from "../../change/change-options.ts";
 import { runChange } from "../../change/run-change.ts";
 import { forecastWork } from "../../change/work-forecast.ts";
 import { whole } from "../../options/options.ts";
@@ -34,17 +33,13 @@ Examples:
 Restart every replica with the new program or the new version of Destiny first, one at a time. Before a raise, also
 upgrade followers, mirrors, backups, and the commands of operators and administrators.
 
-A raise to the newest level leaves the stored data as it is, and the service's results too, with a few exceptions
-(docs/reference/service-details.md#named-rules). The command then explains the steps that could change more,
---enter-realm and --limit-storage, if the cluster has not taken them.`;
+A raise leaves the stored data as it is. Before it asks for approval, the command lists all that changes.`;
 
 interface UpgradeOptions extends ChangeOptions {
   readonly service?: string;
   readonly program?: string;
   readonly features?: number;
   readonly uncountedCollections?: true;
-  readonly enterRealm?: true;
-  readonly limitStorage?: true;
 }
 
 /** `destiny upgrade`: brings a version of the service, or a feature level, into force. */
@@ -61,20 +56,11 @@ export function upgradeCommand(): Command {
     .option(
       "--uncounted-collections",
       "let a service outside its realm cache collections; weakens the limits of work",
-    )
-    .option(
-      "--enter-realm",
-      'move a version with the rules "0.5" or earlier into the realm; can change results',
-    )
-    .option(
-      "--limit-storage",
-      "let the quota, the shares and the disks lower the retentions; can delete events",
     );
   return withDraftOptions(command).addHelpText("after", EXAMPLES).action(upgrade);
 }
 
 async function upgrade(options: UpgradeOptions): Promise<void> {
-  let offers: readonly string[] = [];
   await runChange(options, async (survey) => {
     const service = await serviceOf(survey, options);
     const intent = {
@@ -83,28 +69,16 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
       ...digestsOf(survey, options),
       featureLevel: options.features,
       isOutsideRealm: options.uncountedCollections ?? isOutsideRealm(survey, service, options),
-      isBeforeRealm: isReportedOutside(survey, service?.version, "beforeRealm"),
       sharesGlobals: options.program
         ? sharesGlobals(options.program)
         : isReportedSharing(survey, service?.version),
-      entersRealm: options.enterRealm,
-      limitsStorage: options.limitStorage,
     } as const;
-    const next = upgraded(survey.current, intent, survey.epochs);
-    if (options.uncountedCollections && !next.parameters.uncountedCollections)
-      throw new UsageError("--uncounted-collections needs feature level 6: give --features 6");
+    const next = upgraded(survey.current, intent);
     checkRaise(survey, next, options);
     for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
-    await warnOfWork(survey, next, options);
-    offers = offersOf(next, intent, `destiny upgrade ${clusterWords(options)}`);
+    for (const line of await forecastWork(survey, next, options)) note(line);
     return intent;
   });
-  for (const line of offers) note(line);
-}
-
-async function warnOfWork(survey: Survey, next: Genesis, options: UpgradeOptions): Promise<void> {
-  if (!rulesOf(next.parameters).countedCalls) return;
-  for (const line of await forecastWork(survey, next, options)) note(line);
 }
 
 /** Refuses a raise for which a required member reports that it would not become ready. */
@@ -117,14 +91,13 @@ function checkRaise({ current, programs = [] }: Survey, next: Genesis, { without
   if (reasons.length > 0) throw new Failure(["the feature level is not raised", ...reasons].join("\n  "));
 }
 
-/** Undefined for a raise alone from level 6, which leaves the counting of collections as it is. */
+/** Undefined for a raise alone, which leaves the counting of collections as it is. */
 function isOutsideRealm(
   survey: Survey,
   service: ServiceId | undefined,
   { features = NEWEST_FEATURE_LEVEL }: UpgradeOptions,
 ): boolean | undefined {
-  const { serviceRealm, level } = rulesOf(survey.current.parameters);
-  if (service === undefined && serviceRealm && level < features) return undefined;
+  if (service === undefined && parametersOf(survey.current).featureLevel < features) return undefined;
   return isReportedOutside(survey, service?.version);
 }
 
@@ -133,10 +106,8 @@ function digestsOf(
   { service: version, program, features }: UpgradeOptions,
 ): { programDigest?: string | undefined; sourceDigest?: string; modules?: Outline } {
   const levels = { featureLevel: features ?? parametersOf(survey.current).featureLevel };
-  const { loadedDigests } = rulesOf(levels);
   if (program !== undefined) {
     const sourceDigest = sourceDigestOf(program);
-    if (!loadedDigests) return { sourceDigest, programDigest: sourceDigest };
     const modules = traceProgram(program, { execArgv: process.execArgv });
     const inForce = survey.current.programDigest;
     const programDigest = hasDigest(modules, inForce) ? inForce : digestAt(levels, modules);
@@ -149,7 +120,7 @@ function digestsOf(
   }
   if (version === undefined || version === survey.current.service?.version) return {};
   return {
-    programDigest: reportedProgramOf(survey, version, loadedDigests ? "loadedDigest" : "programDigest"),
+    programDigest: reportedProgramOf(survey, version, "loadedDigest"),
   };
 }
 

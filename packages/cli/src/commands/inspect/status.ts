@@ -21,7 +21,6 @@ import { epochReportOf } from "@destiny/node/observability/epoch-facts";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { nameReplicas } from "@destiny/operator/changes/change-error";
 import { realmRemarksOf } from "@destiny/operator/changes/review/realm-remarks";
-import { stepRemarksOf } from "@destiny/operator/changes/separate-steps";
 import { statusAddressOf } from "@destiny/operator/local/fetch-status";
 import { queryRemarksOf } from "@destiny/runtime/realm/query-report";
 import { formatBytes } from "@destiny/system/files/format-bytes";
@@ -215,7 +214,6 @@ function warningsOf({ genesis, statuses }: PresentEpoch): string[] {
   const reports = statuses.filter((each) => each !== null);
   return [
     ...realmRemarksOf(genesis, reports),
-    ...stepRemarksOf(genesis),
     ...queryRemarksOf(reports.map(({ queries }) => queries)).map(printable),
     ...importWarningsOf(reports),
     ...conversionRemarksOf(reports),

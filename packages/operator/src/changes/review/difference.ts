@@ -1,15 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/key-value/key-value";
-import { rulesInForce } from "@destiny/core/service/interface/service-rules";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { namesIn, quoteName } from "@destiny/node/genesis/client-names";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import type { KeyKind, PastKey } from "@destiny/node/genesis/key-list";
 import { forceTestOf, keysIn, keysOver, nameKey } from "@destiny/node/genesis/key-list";
 import { withOwner } from "@destiny/node/genesis/owners";
-import { isSameService } from "@destiny/runtime/program/program";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { type AddressConflict, conflictsIn, nameAddress } from "../agreed-addresses.ts";
 import { fingerprintOfSeat } from "../card-seat.ts";
@@ -18,7 +15,6 @@ import { addressesOf } from "../intent.ts";
 import { fingerprintOfNamed } from "../known-signers.ts";
 import type { Proposal } from "../proposal.ts";
 import { type Seat, seatsOf } from "../seats.ts";
-import { stepWarnings } from "../separate-steps.ts";
 import { hasExternalSigners } from "../signer-rules.ts";
 import { describeClientChanges } from "./client-difference.ts";
 import { describeHistoryChanges } from "./history-difference.ts";
@@ -69,9 +65,7 @@ export function describeDifference(
     ...summariseOrganisations(current, next, cluster),
     ...signerWarnings(current, next),
     ...programWarnings(current, next),
-    ...rulesWarnings(current, next),
     ...workWarnings(current, next),
-    ...stepWarnings(current, next),
     ...retentionWarnings(current.parameters, next.parameters),
     ...conflictsIn(current, next, conflicts).map((conflict) => addressWarning(next, conflict)),
     ...[...new Set(Object.values(LINES_BY_KIND))].flatMap((describe) => describe(current, next, cluster)),
@@ -141,16 +135,6 @@ function signerWarnings(current: Genesis, next: Genesis): string[] {
     );
 }
 
-function rulesWarnings(current: Genesis, next: Genesis): string[] {
-  const before = rulesInForce(parametersOf(current)).set;
-  const after = rulesInForce(parametersOf(next)).set;
-  if (before === after || isSameService(next.service ?? null, KEY_VALUE)) return [];
-  const rules = after === "unnamed" ? "the default rules" : `the rules "${after}"`;
-  return [
-    `A service that names no rules gets ${rules} in place of "${before}", which can change its results`,
-  ];
-}
-
 function workWarnings(current: Genesis, next: Genesis): string[] {
   const isNew = next.parameters.uncountedCollections && !current.parameters.uncountedCollections;
   return isNew ? [`WARNING: with uncountedCollections, ${UNCOUNTED_EFFECT}`] : [];
@@ -210,7 +194,6 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
     ...names
       .filter((name) => !isDeepStrictEqual(before[name], after[name]))
       .map((name) => `${name}: ${show(before[name])} -> ${show(after[name])}`),
-    ...(current.parameters.treeFrom === 0 ? [] : ["the state is kept as a tree"]),
   ];
 }
 
@@ -220,8 +203,8 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
  */
 function settingsOf(genesis: Genesis): Record<string, unknown> {
   const { name, protocol, service, founding, schemes } = genesis;
-  const { featureLevel, treeFrom: _, serviceLevel: _level, ...others } = parametersOf(genesis);
-  const { realmLevel, repeatsInitial, sharedGlobals, limitsLevel, storageLevel, ...parameters } = others;
+  const { featureLevel, versionLevel, serviceLevel, ...others } = parametersOf(genesis);
+  const { realmLevel, repeatsInitial, sharedGlobals, limitsLevel, ...parameters } = others;
   const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
     `certificates of ${purpose}`,
     scheme?.kind === "threshold" ? `threshold ${scheme.groupKey}` : scheme?.kind,
@@ -235,11 +218,12 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     "feature level": featureLevel,
     ...parameters,
     ...Object.fromEntries(kinds),
-    "level at which an earlier version entered the realm": realmLevel,
-    "initial goes on running at each start": repeatsInitial,
-    "the version shares its globals with those that it contains, as at level 7": sharedGlobals,
-    "the calls of this version keep room for the work that passed at level": limitsLevel,
-    "the retentions stay as at level": storageLevel,
+    "level at which the version came into force": versionLevel,
+    "the version shares its globals with those that it contains": sharedGlobals,
+    "calls have extra room for work on large values": limitsLevel && true,
+    "unused parameter serviceLevel": serviceLevel,
+    "unused parameter realmLevel": realmLevel,
+    "unused parameter repeatsInitial": repeatsInitial,
     "founding data": founding,
   };
 }

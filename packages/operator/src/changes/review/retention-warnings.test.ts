@@ -11,3 +11,10 @@ test.each([
   expect(retentionWarnings({}, lowered)).toEqual([expect.stringMatching(warning)]);
   expect([...retentionWarnings(lowered, lowered), ...retentionWarnings(lowered, {})]).toEqual([]);
 });
+
+test("a lower quota says that it deletes events", () => {
+  const before = { featureLevel: 10 };
+  expect(retentionWarnings(before, { ...before, quotaBytes: 2_097_152 }).join()).toContain(
+    "of events are deleted",
+  );
+});

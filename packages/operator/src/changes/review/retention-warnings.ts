@@ -1,5 +1,5 @@
 import type { Parameters } from "@destiny/core/parameters";
-import { retentionsOf } from "@destiny/node/genesis/quota";
+import { KINDS_IN_QUOTA, retentionsOf } from "@destiny/node/genesis/quota";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 
 /** What each retention keeps, and what follows from a retention of 0. */
@@ -14,7 +14,13 @@ const KINDS = {
   idempotency: ["the idempotency records", "A call with a deleted key can later execute again"],
 } as const;
 
-/** Tells the administrators what the retentions that a change names will delete. */
+const NAMES_IN_QUOTA = {
+  events: "events",
+  replies: "stored replies",
+  compacted: "compacted revisions",
+} as const;
+
+/** Tells the administrators what the retentions and the quota of a change will delete. */
 export function retentionWarnings(before: Partial<Parameters>, after: Partial<Parameters>): string[] {
   const had = { ...retentionsOf(before), audit: before.retention?.audit ?? Number.POSITIVE_INFINITY };
   const named = { ...after.retention, history: after.historyBytesKept };
@@ -27,5 +33,17 @@ export function retentionWarnings(before: Partial<Parameters>, after: Partial<Pa
   });
   if (named.eventsAfter !== undefined && named.eventsAfter !== before.retention?.eventsAfter)
     deletions.push(`the events up to number ${named.eventsAfter}. A stream that has not read that far fails`);
-  return deletions.map((deletion) => `WARNING: every replica permanently deletes ${deletion}`);
+  return [
+    ...quotaWarnings(before, after),
+    ...deletions.map((deletion) => `WARNING: every replica permanently deletes ${deletion}`),
+  ];
+}
+
+/** A retention that the change does not name follows the quota. */
+function quotaWarnings(before: Partial<Parameters>, after: Partial<Parameters>): string[] {
+  const had = retentionsOf(before);
+  const has = retentionsOf(after);
+  return KINDS_IN_QUOTA.filter((kind) => has[kind] < had[kind] && after.retention?.[kind] === undefined).map(
+    (kind) => `WARNING: all but the newest ${formatBytes(has[kind])} of ${NAMES_IN_QUOTA[kind]} are deleted`,
+  );
 }
