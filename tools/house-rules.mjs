@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { referencesOf } from "./citations.mjs";
 import { brokenLinks } from "./links.mjs";
+import { releasedFolders, windowRules } from "./release-window.ts";
 import { dependencyFlaws, scriptFlaws, versionFlaws } from "./shipped-packages.mjs";
 
 const root = execFileSync("git", ["rev-parse", "--show-toplevel"], { encoding: "utf8" }).trim();
@@ -19,7 +20,10 @@ const quorumArithmetic =
 
 const withoutComment = (text) => text.replace(/^\s*(\/?\*|\/\/).*|\s\/\/.*/, "");
 
+const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
+
 const rules = [
+  ...windowRules(Number(version.split(".")[1])),
   {
     says: "quorum arithmetic belongs to core/kernel/fault-model.ts",
     // Tests do their own arithmetic, so that they notice a mistake in the fault model.
@@ -106,6 +110,12 @@ for (const file of files) {
       violations += 1;
     }
   }
+}
+for (const folder of releasedFolders(files)) {
+  process.stderr.write(
+    `${folder}: delete the code for earlier releases, and keep a reader beside its format\n`,
+  );
+  violations += 1;
 }
 for (const link of brokenLinks(root, files)) {
   process.stderr.write(`${link}: leads nowhere\n`);
