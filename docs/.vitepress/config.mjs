@@ -45,7 +45,7 @@ const MANUAL = [
     Recovery: "/recovery",
     "Organisations that join and leave": "/organisations",
     "Changes and upgrades": "/upgrades",
-    "Older versions": "/older-versions",
+    "Upgrade to a new release": "/new-release",
   }),
   group("Reference", {
     "TypeScript API": "/reference/api/",
@@ -64,7 +64,7 @@ const MANUAL = [
   group("Security", {
     "What is promised": "/repository/SECURITY",
     "Threat model": "/threat-model",
-    Advisories: "/advisories",
+    Advisories: "/repository/ADVISORIES",
   }),
   group("The paper", {
     Experiments: "/experiments/",
