@@ -285,10 +285,6 @@ test("only admitted and allowed clients read, also if the permission ends while 
   expect(scene.read(1, 0, { request: Uint8Array.of(1) })).toEqual([ReadRefusal.Malformed]);
 });
 
-test.each([{ featureLevel: 2 }, { treeFrom: undefined }])("a cluster with %o has no events", (parameters) => {
-  expect(new Scene("destiny", { parameters }).read(0, 0)).toEqual([ReadRefusal.Unsupported]);
-});
-
 test.each(["restart", "state transfer"])("a replica serves and signs the events after a %s", (how) => {
   const scene = new Scene("destiny", {
     parameters: { checkpointPeriod: 4, orderWindow: 16, eventsKept: 24 },

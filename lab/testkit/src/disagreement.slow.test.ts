@@ -62,20 +62,15 @@ test.each(CATALOGUE)(
   "$name: a replica with another result stops, and knows the first such call",
   (protocol) => {
     for (const replies of ["plain", "proven"] as const) {
-      const { kind, peers, call } = run(
-        protocol,
-        { featureLevel: 6, replies },
-        ["a", "odd 1", "odd 2"],
-        500_000,
-      );
+      const { kind, peers, call } = run(protocol, { replies }, ["a", "odd 1", "odd 2"], 500_000);
       expect([kind, peers.length, peers.includes(3)]).toEqual(["result", 2, false]);
       expect([...(call?.operation ?? [])]).toEqual([...commandOf("odd 1")]);
     }
   },
 );
 
-test.each(CATALOGUE)("$name: at level 5, proofs show the difference without a new message", (protocol) => {
-  const { peers, call, asks } = run(protocol, { featureLevel: 5, replies: "proven" }, ["odd"], 2_000_000);
+test.each(CATALOGUE)("$name: proofs show the difference without a question", (protocol) => {
+  const { peers, call, asks } = run(protocol, { replies: "proven" }, ["odd"], 2_000_000);
   expect([peers.length, peers.includes(3), asks]).toEqual([2, false, []]);
   expect([...(call?.operation ?? [])]).toEqual([...commandOf("odd")]);
 });

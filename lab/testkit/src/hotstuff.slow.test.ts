@@ -1,4 +1,3 @@
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { HotStuffBlock, HotStuffKind, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/messages";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { CheckpointSig } from "@destiny/core/wire/peers/progress";
@@ -8,8 +7,6 @@ import { Cluster, commandOf } from "./cluster.ts";
 
 const SECOND = 1_000_000;
 const WINDOW = 8;
-/** The last feature level at which the chain grows while no checkpoint becomes stable. */
-const UNBOUNDED_LEVEL = 8;
 const { Block, Blocks, Vote, Timeout, Wish, Fetch } = HotStuffKind;
 
 function start(n: number): Cluster {
@@ -54,9 +51,15 @@ function expectAnswer(cluster: Cluster, coordinator: number, patience = 120 * SE
 }
 
 /** A cluster with a window of {@link WINDOW} blocks, in which replica 2 is down. */
-function startWithSmallWindow(featureLevel = NEWEST_FEATURE_LEVEL): Cluster {
-  const parameters = { statusPeriod: SECOND, checkpointPeriod: 4, orderWindow: WINDOW, featureLevel };
-  const cluster = Cluster.of("chained-hotstuff", { n: 4, seed: 1, retryMicros: 2 * SECOND, parameters });
+function startWithSmallWindow({ unboundedCheckpoints = false } = {}): Cluster {
+  const parameters = { statusPeriod: SECOND, checkpointPeriod: 4, orderWindow: WINDOW };
+  const cluster = Cluster.of("chained-hotstuff", {
+    n: 4,
+    seed: 1,
+    retryMicros: 2 * SECOND,
+    parameters,
+    unboundedCheckpoints,
+  });
   cluster.crash(2);
   return cluster;
 }
@@ -131,7 +134,7 @@ describe("chained-hotstuff", () => {
     { n: 4, down: [1], ahead: [3] },
     { n: 7, down: [1, 4], ahead: [5, 6] },
   ])(
-    "7: of $n replicas, those ahead prove a view's end for peers that keep one time-out each, as 0.7.0 does",
+    "7: of $n replicas, those ahead prove a view's end for peers that keep one time-out each",
     ({ n, down, ahead }) => {
       const cluster = startApart({ n, down, ahead, restarted: ahead });
       cluster.drop(
@@ -170,7 +173,7 @@ describe("chained-hotstuff", () => {
   });
 
   test("6: restarted replicas far above the stable checkpoint prove their commits by further blocks", () => {
-    const cluster = startWithSmallWindow(UNBOUNDED_LEVEL);
+    const cluster = startWithSmallWindow({ unboundedCheckpoints: true });
     cluster.drop(({ message }) => message instanceof CheckpointSig);
     for (let count = 0; count < 40 && highestBlock(cluster) < 5 * WINDOW; count += 1) {
       cluster.submit(0, `command ${count}`);
@@ -212,7 +215,7 @@ describe("chained-hotstuff", () => {
   });
 
   test("8: a long gap is fetched over slow links while the chain grows", () => {
-    const cluster = startWithSmallWindow(UNBOUNDED_LEVEL);
+    const cluster = startWithSmallWindow({ unboundedCheckpoints: true });
     cluster.drop(({ from, to, message }) => message instanceof CheckpointSig && (from === 1 || to === 1));
     let waiting = cluster.submit(0, "first");
     while (highestBlock(cluster) < 1_000 && cluster.now < 600 * SECOND) {

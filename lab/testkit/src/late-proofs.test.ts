@@ -14,9 +14,8 @@ const N = 4;
 function afterLostReply(
   name: string,
   operation = encodeOperation(OperationKind.Receipt, commandOf("alpha")),
-  featureLevel = 7,
 ) {
-  const parameters = { replies: "proven", checkpointPeriod: 4, featureLevel } as const;
+  const parameters = { replies: "proven", checkpointPeriod: 4 } as const;
   const cluster = Cluster.of(name, { n: N, seed: 1, parameters });
   const { network } = cluster.world;
   const client = cluster.addClient(1);
@@ -64,24 +63,20 @@ test("repeated requests for a receipt make a replica send only so many shares in
 });
 
 test.each([
-  ["is forgotten", 7, 16, true],
-  ["has come from a peer, which may have forged it", 7, 0, true],
-  ["is forgotten", 6, 16, false],
-])(
-  "a command whose proof %s, repeated twice at level %i after %i others, is proven again: %s",
-  (_, level, others, proves) => {
-    const { cluster, client, submission } = afterLostReply("dqpbft", commandOf("alpha"), level);
-    for (let i = 0; i < others; i += 1) cluster.submit(2, `command ${i}`);
+  ["is forgotten", 16],
+  ["has come from a peer, which may have forged it", 0],
+])("a command whose proof %s, repeated twice after %i others, is proven again", (_, others) => {
+  const { cluster, client, submission } = afterLostReply("dqpbft", commandOf("alpha"));
+  for (let i = 0; i < others; i += 1) cluster.submit(2, `command ${i}`);
+  cluster.settle();
+  const causesShares = (): boolean => {
+    const before = cluster.count(MessageKind.ExecSig);
+    for (const replica of [0, 2, 3]) client.ask(replica);
     cluster.settle();
-    const causesShares = (): boolean => {
-      const before = cluster.count(MessageKind.ExecSig);
-      for (const replica of [0, 2, 3]) client.ask(replica);
-      cluster.settle();
-      return cluster.count(MessageKind.ExecSig) > before;
-    };
-    const lost = cluster.world.network.drop(({ to }) => to >= N);
-    expect(causesShares()).toBe(false);
-    lost.lift();
-    expect([causesShares(), submission.proven]).toEqual([proves, proves]);
-  },
-);
+    return cluster.count(MessageKind.ExecSig) > before;
+  };
+  const lost = cluster.world.network.drop(({ to }) => to >= N);
+  expect(causesShares()).toBe(false);
+  lost.lift();
+  expect([causesShares(), submission.proven]).toEqual([true, true]);
+});

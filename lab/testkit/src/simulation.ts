@@ -36,6 +36,8 @@ export interface SimulationOptions<S extends Service> {
   readonly history?: (self: ReplicaId) => HistoryObserver;
   /** Creates the replicas' epoch, so that the cluster accepts changes of members, keys and versions. */
   readonly epoch?: (world: World) => Epoch;
+  /** Whether replicas execute on, however many checkpoints are not stable. */
+  readonly unboundedCheckpoints?: boolean;
   readonly tap?: HostTap;
   /** Creates the service of one replica, in its initial state. */
   readonly service: (self: ReplicaId) => S;
@@ -47,8 +49,6 @@ export interface SimulationOptions<S extends Service> {
 export class Simulation<S extends Service> extends ReplicaCluster<S> {
   readonly clients: SimulatedClient[] = [];
   readonly #options: SimulationOptions<S>;
-  /** The parameters of the replicas for which {@link configure} was called. */
-  readonly #changed = new Map<ReplicaId, Parameters>();
 
   constructor(options: SimulationOptions<S>) {
     super(options);
@@ -62,7 +62,6 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
       self,
       outbox,
       service: service(self),
-      parameters: this.#changed.get(self) ?? this.parameters,
       memory: memory?.(self),
       history: history?.(self),
       epoch: epoch?.(this.world),
@@ -70,6 +69,7 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
       clock: () => this.world.clockOf(self),
       monotonicClock: () => this.world.monotonicClockOf(self),
       diskRoom,
+      unboundedCheckpoints: this.#options.unboundedCheckpoints,
       ...(clientPolicy !== undefined && { clientPolicy }),
       ...(readmission === true && { identities }),
     });
@@ -93,10 +93,5 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
    */
   renew(replica: ReplicaId): ThreshSign {
     return this.world.host(replica).renewSubsystem();
-  }
-
-  /** Changes the parameters of one replica. They apply from the replica's next start on. */
-  configure(replica: ReplicaId, parameters: Partial<Parameters>): void {
-    this.#changed.set(replica, { ...this.parameters, ...parameters });
   }
 }

@@ -14,7 +14,6 @@ const SMALL: Partial<CrowdPlan> = {
   spike: 2,
   seconds: 4,
   fault: "none",
-  old: 0,
 };
 
 /** The plan of a simulated crowd with a short spike, with these changes. */

@@ -1,5 +1,4 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 import { type Decision, faultyIn } from "../plan/decisions.ts";
 import { describeDecision } from "../plan/describe.ts";
@@ -37,19 +36,15 @@ test("the model follows a request of 4,096 commands through its turns", () => {
   expect(tally.counts["work turns"]).toBeGreaterThan(0);
 });
 
-test.each([
-  [4, 1],
-  [NEWEST_FEATURE_LEVEL, 0],
-])("at feature level %i, replicas and model run %i checks of a revoked lease", (featureLevel, checks) => {
+test("replicas and model run no check of a revoked lease", () => {
   const plan = planOf(DESTINY, 1);
   const command = (at: number, action: StoreAction): Decision => {
     return { kind: "command", at, client: 0, operations: [{ type: "store", action, withReceipt: false }] };
   };
   const decisions = [command(0, { type: "grant", ttlMillis: 4_000 }), command(2_000_000, { type: "revoke" })];
-  const parameters = { ...plan.parameters, featureLevel };
-  const { finding, tally } = playPlan(DESTINY, { ...plan, parameters, decisions });
+  const { finding, tally } = playPlan(DESTINY, { ...plan, decisions });
   expect(finding).toBeNull();
-  expect(tally.counts["scheduled commands run"] ?? 0).toBe(checks);
+  expect(tally.counts["scheduled commands run"] ?? 0).toBe(0);
 });
 
 test("applications keep a seed's own faults, stay within f, and have a line for each decision", () => {

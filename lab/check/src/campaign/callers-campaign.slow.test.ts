@@ -20,12 +20,12 @@ test("callers are told only the truth under faults, lies and changes, and a seed
   expect(missingInCallers(hybrid.tally)).toEqual([]);
 });
 
-test("collections move into the ordered tree under faults and lies, and a replica fetches that tree", async () => {
+test("an upgrade builds sums and an index under faults and lies, and a replica fetches them", async () => {
   const all = new Tally();
   for (let seed = 4; seed <= SEEDS_MAX && all.get("state transfers") === 0; seed += 7) {
     const { finding, tally } = await playCallers(DQPBFT, seed);
     expect(finding, `seed ${seed}`).toBeNull();
     all.merge(tally);
   }
-  expect(["moved tables", "state transfers"].filter((count) => all.get(count) === 0)).toEqual([]);
+  expect(["upgraded tables", "state transfers"].filter((count) => all.get(count) === 0)).toEqual([]);
 });

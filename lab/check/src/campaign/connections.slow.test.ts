@@ -1,3 +1,4 @@
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 import { faultyIn } from "../plan/decisions.ts";
 import { describeDecision } from "../plan/describe.ts";
@@ -7,13 +8,12 @@ import { missingInConnections } from "./vacuity.ts";
 
 const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, connections: true });
 /**
- * Seed 1 fails if proofs omit the digest, 3 if sessions are not random, and 7 without reservations. Seed 6
- * evicts sessions. In seed 108, a connection gets the refusals of its clone, and must not sign its call
- * again.
+ * Seed 1 fails if proofs omit the digest, and 3 if sessions are not random. Seed 6 evicts sessions. In seed
+ * 108, a connection gets the refusals of its clone, and must not sign its call again.
  */
 const SEEDS = [1, 3, 4, 6, 7, 108];
 
-test("a small campaign with connections, with and without sessions, shows no violation and has seen each kind of lie", () => {
+test("a small campaign with connections, at both feature levels, shows no violation and has seen each kind of lie", () => {
   const tally = new Tally();
   expect(missingInConnections(tally)).toContain("shared key");
   for (const seed of SEEDS) {
@@ -23,7 +23,7 @@ test("a small campaign with connections, with and without sessions, shows no vio
   }
   expect(missingInConnections(tally)).toEqual([]);
   const levels = SEEDS.map((seed) => planOf(DESTINY, seed).parameters.featureLevel);
-  expect(new Set(levels)).toEqual(new Set([4, undefined]));
+  expect(new Set(levels)).toEqual(new Set([OLDEST_FEATURE_LEVEL, undefined]));
 });
 
 test("plans with connections stay within f, and have a line for each decision", () => {
@@ -34,11 +34,11 @@ test("plans with connections stay within f, and have a line for each decision", 
   }
 });
 
-test("plans with applications also begin at feature level 4", () => {
+test("plans with applications also begin at the oldest feature level", () => {
   const seeds = Array.from({ length: 50 }, (_, index) => index + 1);
   const plans = seeds.map((seed) => planOf({ ...DESTINY, changes: true }, seed));
   const levels = plans
     .filter((plan) => plan.applications === true)
     .map((plan) => plan.parameters.featureLevel);
-  expect(new Set(levels)).toEqual(new Set([4, undefined]));
+  expect(new Set(levels)).toEqual(new Set([OLDEST_FEATURE_LEVEL, undefined]));
 });

@@ -143,7 +143,7 @@ const CALLER_COUNTS = [
   "reads without a slot",
   "view changes",
   ...LIVE_COUNTS,
-  "live results: of old clients",
+  "live results: without pushes",
 ];
 const CALLER_FAULTS = [
   "crash",

@@ -15,10 +15,6 @@ export interface CrowdPlan {
   readonly replicas: number;
   /** Each user has a key and connections of its own. */
   readonly users: number;
-  /** The share of the users that run the released library. */
-  readonly old: number;
-  /** Whether the replicas are the released ones. */
-  readonly oldReplicas?: boolean;
   /** Whether users begin at each replica in turn, as those of different sites do, or all at replica 0. */
   readonly spread: boolean;
   readonly mbit: number;
@@ -82,7 +78,6 @@ export function drawCrowdPlan(seed: number, given: Partial<CrowdPlan> = {}): Cro
     spike: draw("spike", [1.5, 2, 3, 5]),
     seconds: draw("seconds", [5, 10]),
     fault: draw("fault", mayHaveFault ? FAULTS.slice(1) : ["none"]),
-    old: draw("old", [0, 0, 0.1, 0.5, mayHaveFault ? 0.5 : 1]),
   };
 }
 

@@ -1,17 +1,18 @@
 import type { Calls } from "@destiny/client/calls/calls";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
+import { findProtocol } from "@destiny/core/catalogue";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
+import { newClusterParameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { type Address, constantLatency } from "@destiny/simulator/network/latency";
-import type { LinkedCluster } from "../links/linked-cluster.ts";
-import type { LinksMeter } from "../links/links-meter.ts";
+import { LinkedCluster } from "../links/linked-cluster.ts";
+import { LinksMeter } from "../links/links-meter.ts";
 import { PutLoad } from "../links/put-load.ts";
 import { BYTES_PER_MEGABIT, DELAYS } from "../links/simulate-links.ts";
-import { verifierOf } from "../links/simulated-client.ts";
-import type { SimulatedLinks } from "../links/simulated-links.ts";
-import { type Build, THIS_BUILD } from "./build.ts";
+import { startClient, verifierOf } from "../links/simulated-client.ts";
+import { SimulatedLinks } from "../links/simulated-links.ts";
 import type { CrowdPlan } from "./crowd-plan.ts";
 import { Ledger } from "./ledger.ts";
 
@@ -23,7 +24,6 @@ const CALL_OPTIONS = { deadlineMillis: CONNECT_DEFAULTS.deadlineMillis, resultBy
 interface User {
   readonly calls: Calls;
   readonly links: SimulatedLinks;
-  readonly isOld: boolean;
 }
 
 /** A running cluster, and users who begin puts at random times, whatever becomes of their earlier ones. */
@@ -32,32 +32,27 @@ export class Crowd {
   readonly ledger: Ledger = new Ledger(() => this.now);
   readonly meter: LinksMeter;
   readonly #plan: CrowdPlan;
-  readonly #release: Build;
-  readonly #servers: Build;
   readonly #random: Random;
   readonly #users: User[] = [];
   #keys = 0;
 
-  constructor(plan: CrowdPlan, release: Build) {
+  constructor(plan: CrowdPlan) {
     const { replicas: n, seed } = plan;
-    const servers = plan.oldReplicas ? release : THIS_BUILD;
     const rate = plan.mbit * BYTES_PER_MEGABIT;
-    const cluster = new servers.LinkedCluster({
+    const cluster = new LinkedCluster({
       n,
       seed,
       delays: DELAYS,
-      protocol: present(servers.findProtocol(plan.protocol), "a known protocol"),
-      parameters: servers.newClusterParameters(n, { replies: "proven" }),
+      protocol: present(findProtocol(plan.protocol), "a known protocol"),
+      parameters: newClusterParameters(n, { replies: "proven" }),
       latency: () => constantLatency(plan.rtt * 500),
       mesh: { rates: new Array<number>(n).fill(rate) },
     });
     this.#plan = plan;
-    this.#release = release;
-    this.#servers = servers;
     this.cluster = cluster;
     const { createService, world, timing } = cluster;
     this.#random = world.random.fork(USERS_STREAM);
-    this.meter = new servers.LinksMeter(cluster, new PutLoad(timing, this.#random), {
+    this.meter = new LinksMeter(cluster, new PutLoad(timing, this.#random), {
       valueBytes: plan.bytes,
       rate,
     });
@@ -95,21 +90,20 @@ export class Crowd {
   }
 
   #put(): void {
-    const { calls, isOld } = present(this.#users[this.#random.below(this.#users.length)], "a user");
-    void this.ledger.call(this.#plan.bytes, isOld, (operation) => calls.execute(operation, CALL_OPTIONS));
+    const { calls } = present(this.#users[this.#random.below(this.#users.length)], "a user");
+    void this.ledger.call(this.#plan.bytes, (operation) => calls.execute(operation, CALL_OPTIONS));
   }
 
   #connect(): void {
     const { cluster } = this;
-    const { old, spread, rtt } = this.#plan;
+    const { spread, rtt } = this.#plan;
     const number = this.#users.length;
     const first = spread ? number % cluster.n : 0;
     const id = this.#keyAt(first);
-    const isOld = this.#random.chance(old);
-    const links = new this.#servers.SimulatedLinks(cluster, cluster.timing, id, () => rtt * 1_000);
+    const links = new SimulatedLinks(cluster, cluster.timing, id, () => rtt * 1_000);
     links.judge = (replica) =>
       new Promise((welcome) => this.#exchange(links.address, replica, HANDSHAKE_BYTES, () => welcome(null)));
-    const client = (isOld ? this.#release : THIS_BUILD).startClient(cluster, {
+    const client = startClient(cluster, {
       id,
       first,
       pool: links,
@@ -118,7 +112,7 @@ export class Crowd {
       proofs: verifierOf(cluster),
     });
     cluster.clients.push(client);
-    this.#users.push({ calls: client.calls, links, isOld });
+    this.#users.push({ calls: client.calls, links });
   }
 
   /** Carries packets of these sizes back and forth. */

@@ -1,6 +1,7 @@
 import { encodePut } from "@destiny/core/key-value/key-value";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
+import { deniesExecution } from "../oracles/call-outcomes.ts";
 
 const KEYS = 100;
 /** A value ends with the number of its call. */
@@ -8,19 +9,11 @@ const NUMBER_BYTES = 4;
 
 /** One put of a user. Times are in seconds, and infinite until they have come. */
 export interface Call {
-  readonly isOld: boolean;
   readonly began: number;
   ended: number;
   /** When the first replica has executed the call. */
   executed: number;
   outcome: "open" | "answered" | "refused" | "unknown";
-}
-
-/** A released library has error classes of its own. */
-interface CallError {
-  readonly name: string;
-  readonly sent?: boolean;
-  readonly mayHaveExecuted?: boolean;
 }
 
 /** Records what users are told of their calls, and what replicas execute. */
@@ -34,12 +27,8 @@ export class Ledger {
   }
 
   /** Makes a put of this size through `execute`. */
-  async call(
-    bytes: number,
-    isOld: boolean,
-    execute: (operation: Uint8Array) => Promise<unknown>,
-  ): Promise<void> {
-    const call: Call = { isOld, began: this.#now(), ended: Infinity, executed: Infinity, outcome: "open" };
+  async call(bytes: number, execute: (operation: Uint8Array) => Promise<unknown>): Promise<void> {
+    const call: Call = { began: this.#now(), ended: Infinity, executed: Infinity, outcome: "open" };
     const number = this.calls.push(call) - 1;
     const value = new Uint8Array(bytes);
     endOf(value).setUint32(0, number);
@@ -47,7 +36,7 @@ export class Ledger {
       await execute(encodeOperation(OperationKind.Command, encodePut(`k${number % KEYS}`, value)));
       call.outcome = "answered";
     } catch (error) {
-      call.outcome = claimsNotExecuted(error as CallError) ? "refused" : "unknown";
+      call.outcome = deniesExecution(error) ? "refused" : "unknown";
     }
     call.ended = this.#now();
   }
@@ -80,10 +69,6 @@ export class Ledger {
     };
     return Object.entries(counts).flatMap(([what, cases]) => (cases > 0 ? `${what}: ${cases}` : []));
   }
-}
-
-function claimsNotExecuted({ name, sent, mayHaveExecuted }: CallError): boolean {
-  return name === "RefusedError" ? mayHaveExecuted !== true : name === "OverloadedError" || sent === false;
 }
 
 function endOf({ buffer, byteOffset, length }: Uint8Array): DataView {

@@ -18,7 +18,7 @@ test.each([
 ])("the ledger judges %i executions of a call that ends with %s", async (executions, error, violations) => {
   const ledger = new Ledger(() => 1);
   const store = ledger.watch({ apply: (operation: Uint8Array) => operation });
-  await ledger.call(10, false, async (operation) => {
+  await ledger.call(10, async (operation) => {
     for (let done = 0; done < executions; done += 1) store.apply(operation);
     if (error) throw error;
   });
@@ -30,7 +30,6 @@ function recoveryOf(changeAt: (began: number) => Partial<Call> | false): Recover
   const calls = Array.from(
     { length: 60 },
     (_, began): Call => ({
-      isOld: false,
       began,
       executed: began,
       ended: began,

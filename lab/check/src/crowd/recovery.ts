@@ -15,8 +15,6 @@ interface Terms {
   readonly prompt: number;
   /** The calls per second that the capacity leaves beside the base load. */
   readonly spare: number;
-  /** Whether the calls of the released library may stay late. */
-  readonly excusesOld?: boolean;
 }
 
 /** The oracle that demands normal service soon after a trigger. Times are in seconds. */
@@ -48,10 +46,7 @@ export class Recovery {
   }
 
   #isNormal(from: number): boolean {
-    const begun = this.#calls.filter(
-      ({ began, isOld }) =>
-        began >= from && began < from + WINDOW_SECONDS && !(isOld && this.#terms.excusesOld),
-    );
+    const begun = this.#calls.filter(({ began }) => began >= from && began < from + WINDOW_SECONDS);
     const prompt = begun.filter(
       ({ outcome, began, ended }) => outcome === "answered" && ended - began <= this.#terms.prompt,
     );

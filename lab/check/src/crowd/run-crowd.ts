@@ -2,7 +2,6 @@ import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import type { LinksResult } from "../links/links-meter.ts";
 import { BYTES_PER_MEGABIT, simulateLinks } from "../links/simulate-links.ts";
-import { type Build, THIS_BUILD } from "./build.ts";
 import { Crowd } from "./crowd.ts";
 import { type CrowdPlan, faultyOf } from "./crowd-plan.ts";
 import { beginFault } from "./faulty-replicas.ts";
@@ -26,9 +25,7 @@ export interface CrowdResult {
   /** The seconds from the trigger's end to normal service; null if the run has not reached it. */
   readonly normalAfter: number | null;
   readonly allowed: number;
-  /** Of the calls of this version's library, and of the released one. */
   readonly outcomes: Outcomes;
-  readonly oldOutcomes: Outcomes;
   readonly viewChanges: number;
   /** Empty if the run has passed. */
   readonly violations: readonly string[];
@@ -41,15 +38,14 @@ export interface CrowdSecond
   readonly second: number;
 }
 
-/** Runs a light load, the trigger, and the light load again. `release` has the old clients and replicas. */
+/** Runs a light load, the trigger, and the light load again. */
 export async function runCrowd(
   plan: CrowdPlan,
-  release: Build = THIS_BUILD,
   onSecond?: (second: CrowdSecond) => void,
 ): Promise<CrowdResult> {
   const { trigger, base, seconds, fault } = plan;
   const capacity = await capacityOf(plan);
-  const crowd = new Crowd(plan, release);
+  const crowd = new Crowd(plan);
   const { cluster, ledger } = crowd;
   const run = async (span: number, load: number): Promise<void> => {
     for (let second = 0; second < span; second += 1) {
@@ -77,9 +73,7 @@ export async function runCrowd(
   const prompt = PROMPT_SECONDS.usual + PROMPT_SECONDS.move * faulty.length;
   const during =
     countOutcomes(ledger.calls, ({ ended }) => ended > calmed - seconds).answered / seconds / capacity;
-  // The released library waits long for a lying coordinator even in an idle cluster.
-  const excusesOld = faulty.length > 0 && plan.old < 1;
-  const recovery = new Recovery(ledger.calls, { calmed, prompt, excusesOld, spare: (1 - base) * capacity });
+  const recovery = new Recovery(ledger.calls, { calmed, prompt, spare: (1 - base) * capacity });
   const hasTime = (): boolean =>
     crowd.now < calmed + recovery.allowed + prompt + (plan.overtime ?? SECONDS.overtime);
   while (recovery.took(crowd.now) === null && hasTime()) await run(1, base);
@@ -94,8 +88,7 @@ export async function runCrowd(
     normalAfter,
     allowed,
     viewChanges,
-    outcomes: countOutcomes(ledger.calls, ({ isOld }) => !isOld),
-    oldOutcomes: countOutcomes(ledger.calls, ({ isOld }) => isOld),
+    outcomes: countOutcomes(ledger.calls, () => true),
     violations: [
       ...ledger.violations(),
       ...((normalAfter ?? Infinity) > allowed ? ["no recovery in time"] : []),

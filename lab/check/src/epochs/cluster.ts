@@ -82,7 +82,7 @@ export class EpochCluster {
       machine: this.addMachine().number,
     }));
     const names = members.map(({ name }) => name);
-    const approvers = this.isReleased
+    const approvers = this.needsRaise
       ? { administrators: names, threshold: plan.n - this.maxFaultyOf(plan.n) }
       : {
           administrators: ["first administrator", "second administrator", "third administrator"],
@@ -96,8 +96,8 @@ export class EpochCluster {
     return present(this.epochs.at(-1), "the first epoch");
   }
 
-  /** Whether the cluster begins like one that a released version has made. */
-  get isReleased(): boolean {
+  /** Whether the cluster begins below the newest feature level. Its hosts then approve the first change. */
+  get needsRaise(): boolean {
     return (this.plan.parameters.featureLevel ?? NEWEST_FEATURE_LEVEL) < NEWEST_FEATURE_LEVEL;
   }
 
@@ -220,8 +220,8 @@ export class EpochCluster {
 
 /**
  * The plan as the harness of one epoch reads it. Decisions about machines name their positions, the times of
- * wrong clocks count from now, and the last client is the operator. A released cluster has the newest level
- * and a tree from its first change on.
+ * wrong clocks count from now, and the last client is the operator. Every cluster has the newest feature
+ * level from its first change on.
  */
 function planOfEpoch(plan: Plan, { number, members, now }: EpochStart): Plan {
   const positionOf = (founder: number): ReplicaId | null => {
@@ -231,10 +231,7 @@ function planOfEpoch(plan: Plan, { number, members, now }: EpochStart): Plan {
   const decisions = plan.decisions
     .flatMap((each) => ("replica" in each ? movedDecision(each, positionOf, (home) => home) : [each]))
     .flatMap((each) => clockFrom(now, each));
-  const isRaised = number > 0 && plan.parameters.featureLevel !== undefined;
-  const raised =
-    isRaised && ({ treeFrom: 0, featureLevel: NEWEST_FEATURE_LEVEL, replies: "proven" } as const);
-  const parameters = { ...plan.parameters, ...raised };
+  const parameters = { ...plan.parameters, ...(number > 0 && { featureLevel: NEWEST_FEATURE_LEVEL }) };
   return { ...plan, n: members.length, parameters, decisions, homes: [...plan.homes, 0] };
 }
 

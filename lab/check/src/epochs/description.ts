@@ -11,7 +11,7 @@ export interface Member extends MemberKeys {
 export interface Description {
   /** The members, by position. */
   readonly members: readonly Member[];
-  /** The names of the administrators' keys. A released cluster has the names of its members here. */
+  /** The names of the administrators' keys, or of the members if their hosts approve changes. */
   readonly administrators: readonly MemberKeys["name"][];
   readonly threshold: number;
   /** The clients' keys that the epoch does not admit. */

@@ -25,12 +25,12 @@ export class Drafts {
   }
 
   /**
-   * Describes the next epoch, and starts its new machines. The first change of a released cluster is always
-   * an upgrade.
+   * Describes the next epoch, and starts its new machines. Below the newest feature level, the first change
+   * is always an upgrade.
    */
   describe(planned: PlannedChange): Description {
     const { description: before, epoch } = this.#harness;
-    const isRaise = this.#cluster.isReleased && epoch.number === 0;
+    const isRaise = this.#cluster.needsRaise && epoch.number === 0;
     const type = isRaise ? "upgrade" : planned.type;
     const fresh = ["first", "second"].map((which) => `${which} administrator of epoch ${epoch.number + 1}`);
     const approvers = (isRaise || type === "administrators") && { administrators: fresh, threshold: 2 };

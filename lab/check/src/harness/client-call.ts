@@ -26,6 +26,4 @@ export interface ClientCall {
   answer: CallAnswer | null;
   /** The error with which the session ended the call, if it did. */
   failure: Error | null;
-  /** The feature level of the client's epoch when the call was made. */
-  readonly featureLevel: number;
 }

@@ -15,10 +15,8 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Parameters, repliesOf } from "@destiny/core/parameters";
 import type { Replica } from "@destiny/core/replica/replica";
-import { hasSession } from "@destiny/core/wire/clients/client-id";
 import type { Notice } from "@destiny/core/wire/clients/client-link";
 import {
   decodeClientMessage,
@@ -51,10 +49,7 @@ export interface Connection {
   readonly firstReplica: ReplicaId;
   /** The client's wall clock, in milliseconds. */
   readonly clock: () => number;
-  /**
-   * Without randomness, the connection has neither a session nor reserved timestamps, like a library before
-   * 0.5.0.
-   */
+  /** Without randomness, the connection has no session, like that of a host. */
   readonly random?: Random | undefined;
   /** Whether another connection has the same randomness, as in two copies of one virtual machine. */
   readonly isClone?: boolean;
@@ -158,9 +153,7 @@ export class SessionClient {
   follow(epoch: number): void {
     this.#epoch = epoch;
     this.#links.clear();
-    const lacksSession = this.#connection.random !== undefined && !hasSession(this.#signer.client);
-    const isDraining = lacksSession && rulesOf(this.#cluster.parameters).clientSessions;
-    this.#session = this.#session.follow({ ...this.#sessionOptions(), isDraining });
+    this.#session = this.#session.follow(this.#sessionOptions());
     this.start();
   }
 
@@ -192,7 +185,6 @@ export class SessionClient {
         requests: [],
         answer: null,
         failure: null,
-        featureLevel: rulesOf(this.#cluster.parameters).level,
       });
       this.#session.queue.addRequest(queued, now);
     });
@@ -233,15 +225,6 @@ export class SessionClient {
     });
   }
 
-  /** Continues in a client session after the feature level has risen. */
-  #beginClientSession(): void {
-    if (hasSession(this.#signer.client)) return;
-    this.#links.clear();
-    this.#signer = this.#createSigner();
-    this.#session = this.#session.follow(this.#sessionOptions(), this.#signer);
-    this.start();
-  }
-
   #greeting(replica: ReplicaId): Greeting {
     const greeting = this.#options.greeting(this.#cluster, replica, this.#signer.client);
     return this.#cluster.falseGreetings.get(replica)?.(greeting) ?? greeting;
@@ -256,7 +239,7 @@ export class SessionClient {
       epoch: this.#epoch,
       faults,
       plainReplies,
-      namesPredecessors: rulesOf(parameters).predecessors,
+      namesPredecessors: true,
       firstReplica: this.#connection.firstReplica % faults.n,
     };
   }
@@ -318,7 +301,7 @@ export class SessionClient {
         const session = this.#session;
         engine.after(0, () => this.#verify(job, cluster, session));
       },
-      drained: () => engine.after(0, () => this.#beginClientSession()),
+      drained: () => {},
       wake: (at) => this.#wake(at),
       report: () => {},
     };

@@ -18,13 +18,13 @@ const put = (key: string, bytes = 1): Uint8Array =>
   encodeOperation(OperationKind.Command, encodePut(key, new Uint8Array(bytes)));
 
 /** Distant sites, and a client whose calls state no limit for their results. */
-function begin(seed: number, featureLevel = 6, oneWayMicros = 50_000) {
+function begin(seed: number, oneWayMicros = 50_000) {
   const cluster = new LinkedCluster({
     protocol: present(findProtocol("destiny"), "a protocol"),
     n: N,
     seed,
     delays: DELAYS,
-    parameters: newClusterParameters(N, { replies: "proven", featureLevel }),
+    parameters: newClusterParameters(N, { replies: "proven" }),
     latency: () => constantLatency(oneWayMicros),
   });
   cluster.world.start();
@@ -37,18 +37,15 @@ function begin(seed: number, featureLevel = 6, oneWayMicros = 50_000) {
   return { cluster, call, finish };
 }
 
-test.each([
-  [6, 5],
-  [5, 24],
-])("at level %i, a connection's first 256 calls take %i requests", async (level, requests) => {
-  const { call, finish } = begin(1, level);
+test("a connection's first 256 calls take five requests", async () => {
+  const { call, finish } = begin(1);
   const made = Array.from({ length: 256 }, (_, i) => call(i % 2 === 0 ? put("key") : get("key")));
   await finish();
-  expect(new Set((await Promise.all(made)).map(({ reply }) => reply)).size).toBe(requests);
+  expect(new Set((await Promise.all(made)).map(({ reply }) => reply)).size).toBe(5);
 });
 
 test("a steady load on a long link does not stand still at a full pipeline", async () => {
-  const { cluster, call, finish } = begin(1, 6, 80_000);
+  const { cluster, call, finish } = begin(1, 80_000);
   const { timing } = cluster;
   void call(put("key"));
   await finish();

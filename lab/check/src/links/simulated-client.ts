@@ -6,7 +6,6 @@ import type { ReplyVerifier } from "@destiny/client/proof-verifier";
 import type { CertifiedUser } from "@destiny/client/users/certified-user";
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Random } from "@destiny/core/kernel/random";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { repliesOf } from "@destiny/core/parameters";
 import type { Service } from "@destiny/core/service/interface/service";
 import { subjectOf } from "@destiny/core/wire/clients/read-messages";
@@ -69,9 +68,8 @@ export function describeCluster({ world, faults, protocol, parameters }: Cluster
     faults,
     replicas: [],
     pipeline: parameters.pipeline,
-    featureLevel: rulesOf(parameters).level,
-    ...(rulesOf(parameters).serviceRealm &&
-      world.trust instanceof Trust && { hostKeys: world.trust.hostKeys.map((key) => toHex(key)) }),
+    featureLevel: parameters.featureLevel,
+    ...(world.trust instanceof Trust && { hostKeys: world.trust.hostKeys.map((key) => toHex(key)) }),
     replyScheme: isPlain ? { kind: "plain" } : { kind: "list", threshold: faults.oneCorrect, keys: [] },
   };
 }

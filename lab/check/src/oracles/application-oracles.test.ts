@@ -89,7 +89,6 @@ test("S18: no operation runs before one of a call that was answered before its o
     submittedAt: 10 * timestamp,
     answer: { at: 10 * timestamp + 5, position: { seq: timestamp, entry: 0 }, results: [] },
     failure: null,
-    featureLevel: 4,
   }));
   const check =
     (...places: number[][]) =>

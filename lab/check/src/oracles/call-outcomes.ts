@@ -1,5 +1,4 @@
 import { ClosedError, DeadlineError, OverloadedError, RefusedError } from "@destiny/client/client-errors";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ClientCall } from "../harness/client-call.ts";
 import { evictsClients, type Plan } from "../plan/plan.ts";
 import { type ModelAnswer, type SequentialModel, sameResults } from "./model/sequential-model.ts";
@@ -57,18 +56,17 @@ export class CallOutcomes {
     return executed;
   }
 
-  /** Without client sessions, the connections of one key may make each other's calls fail. */
   #mayFail(call: ClientCall): boolean {
     const plan = this.#plan;
     if (call.isOfClone === true || evictsClients(plan) || plan.keptBytesMax !== undefined) return true;
     if (plan.connections !== true) return false;
     const removesKeys = plan.decisions.some((each) => each.kind === "change" && each.type === "clients");
-    return call.failure instanceof ClosedError || removesKeys || !rulesOf(call).clientSessions;
+    return call.failure instanceof ClosedError || removesKeys;
   }
 }
 
 /** Whether the error tells the caller that the call has had no effect. */
-function deniesExecution(error: Error | null): boolean {
+export function deniesExecution(error: unknown): boolean {
   if (error instanceof DeadlineError) return !error.sent;
   if (error instanceof RefusedError) return !error.mayHaveExecuted;
   return error instanceof OverloadedError;

@@ -1,5 +1,4 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { isBefore, type OrderPosition } from "@destiny/core/replica/base/order-position";
 import type { CallAnswer, ClientCall } from "../harness/client-call.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -78,13 +77,13 @@ function placeRead(name: string, read: StateReadRecord, requests: number): Place
   return { ...answer.position, position: requests + submittedAt, operations, isLocal };
 }
 
-/** S19: from feature level 4, no call executes after a later call of its connection. */
+/** S19: no call executes after a later call of its connection. */
 function checkCallOrder(number: number, calls: readonly ClientCall[], model: SequentialModel): void {
   let earliest = { position: Number.POSITIVE_INFINITY, index: 0 };
   for (const [index, call] of [...calls.entries()].reverse()) {
     const name = `call ${index} of client ${number}`;
     const [executed] = executionsOf(call, model);
-    if (executed === undefined || call.isOfClone === true || !rulesOf(call).predecessors) continue;
+    if (executed === undefined || call.isOfClone === true) continue;
     const { position } = executed;
     demand(
       position < earliest.position || calls[earliest.index]?.connection !== call.connection,

@@ -1,5 +1,4 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
 import { identityOf, sessionOf } from "@destiny/core/wire/clients/client-id";
 import { Request } from "@destiny/core/wire/clients/request";
@@ -118,7 +117,6 @@ function memoryOracle(harness: Harness): Memory {
     faulty,
     parameters,
     ordering,
-    boundsCheckpoints: rulesOf(parameters).boundedCheckpoints,
     holdings: (replica) => harness.holdings(replica),
   });
 }
@@ -155,19 +153,18 @@ function modelOf(
     partitioned: () => harness.partitioned,
     isGenuine: (request) => genuine.has(request),
     isRequested: (reassignment) => genuine.hasReassignment(reassignment),
-    clientsMax: rulesOf(parameters).clientEviction ? parameters.clientsMax : undefined,
+    clientsMax: parameters.clientsMax,
     members,
     isApproval: (approval, replacement) => isApproval(harness, approval, replacement),
     epoch: context?.epoch,
     played: harness.played,
-    work: harness.plan.applications === true && rulesOf(parameters).workLimits ? harness.work : undefined,
+    work: harness.plan.applications === true ? harness.work : undefined,
     previous: context?.previous?.model,
     time: {
       hostKeys: harness.clockKeys,
       hasOtherRounds: harness.plan.applications !== true || harness.played?.hasBackgroundWork,
-      hasEarlyLeases: !rulesOf(parameters).leaseTime,
       readingsNeeded: majorities.faulty + 1,
-      batchEpoch: rulesOf(parameters).batchTime ? (context?.epoch.number ?? 0) : undefined,
+      batchEpoch: context?.epoch.number ?? 0,
       pipeline: parameters.pipeline,
     },
   });

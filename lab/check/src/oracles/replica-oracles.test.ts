@@ -117,7 +117,7 @@ test("S7: a replica that has left a view may repeat an old vote there, but give 
 
 test("S14: memory above the declared bound is reported", () => {
   const parameters = { intakeBytesMax: 10, clientsMax: 2, orderWindow: 4, disseminationWindow: 4 };
-  const options = { n: 3, faulty: NONE, parameters, ordering: {}, boundsCheckpoints: true };
+  const options = { n: 3, faulty: NONE, parameters, ordering: {} };
   const instances = [{ instance: 0, low: 1, decided: 5 }];
   const fine = { queuedBytes: 10, clients: 2, timers: 4, instances, records: [20] };
   const tripped = (holdings: typeof fine): string | null =>

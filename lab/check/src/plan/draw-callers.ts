@@ -1,4 +1,5 @@
 import { Random } from "@destiny/core/kernel/random";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Decision } from "./decisions.ts";
 import { withChanges } from "./draw-changes.ts";
 import { drawLiars } from "./draw-connections.ts";
@@ -16,20 +17,21 @@ export const DIRECTED_SEEDS = {
   replacementMicros: 24_000_000,
   troubleMicros: 30_000_000,
 } as const;
-/** The seeds with ordered collections. In every third of them, the cluster is founded with these. */
+/** The seeds with tables. In every third of them, the cluster is founded with the second version. */
 const TABLE_SEEDS = { period: 7, first: 4 };
+const LEVELS = [OLDEST_FEATURE_LEVEL, NEWEST_FEATURE_LEVEL];
 const SHORT_LATENCY = { min: 500, max: 3_000 };
 /** The decisions that a workload replaces. */
 export const OF_CLIENTS: readonly Decision["kind"][] = ["command", "rogue", "client-sleep"];
 
 /**
  * The plan's faults without its clients, whose place a workload takes. Faulty replicas also lie to callers.
- * Half of the plans have changes, and a third begin at feature level 4 or 5.
+ * Half of the plans have changes, and a sixth begin at the oldest feature level.
  */
 export function withCallers(drawn: Plan, maxFaulty: number): Plan {
   const random = new Random(drawn.seed).fork(STREAM);
   const { clientsMax: _, ...kept } = drawn.parameters;
-  const level = random.chance(1 / 3) && { featureLevel: oneOf([4, 5], random) };
+  const level = random.chance(1 / 3) && { featureLevel: oneOf(LEVELS, random) };
   const parameters = { ...kept, ...level, replies: "proven" } as const;
   // With little room for clients or replies, calls may fail in ways that the callers take for faults.
   const { keptBytesMax: __, ...plan } = withChanges({ ...drawn, parameters, callers: true }, maxFaulty);
@@ -56,8 +58,11 @@ function withTables(plan: Plan, maxFaulty: number, random: Random): Plan {
   // With a short history, the absent replica needs a state transfer.
   const common = { ...plan, homes: [], decisions, historySlots: Math.min(plan.historySlots, 4) };
   if (plan.seed % 3 === 0) return { ...common, tables: "founded" };
-  const parameters = { ...plan.parameters, ...(random.chance(0.5) && { featureLevel: 6 }) };
-  return { ...common, parameters, tables: "moved" };
+  const parameters = {
+    ...plan.parameters,
+    ...(random.chance(0.5) && { featureLevel: OLDEST_FEATURE_LEVEL }),
+  };
+  return { ...common, parameters, tables: "upgraded" };
 }
 
 /** Cuts one replica off from all others. */

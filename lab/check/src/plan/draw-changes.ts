@@ -1,6 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { type Decision, faultyIn } from "./decisions.ts";
 import { withApplications } from "./draw-applications.ts";
 import { CHANGE_TYPES, type ChangeDecision, PRELUDES, SABOTAGES, STEPS } from "./epoch-decisions.ts";
@@ -18,9 +18,8 @@ const SECOND: Micros = 1_000_000;
 const LOW_KEPT_BYTES = [1_000, 4_000];
 
 /**
- * The plan with up to three changes, and with the faults that concern changes. One plan of five begins like a
- * released cluster, with a flat state at feature level 1 or 2, one of ten with a tree at level 3, and one of
- * ten at the level of the last release. Three of ten get applications, so that requests wait for the agreed time.
+ * The plan with up to three changes, and with the faults that concern changes. Four plans of ten begin at
+ * the oldest feature level. Three of ten get applications, so that requests wait for the agreed time.
  */
 export function withChanges(drawn: Plan, maxFaulty: number): Plan {
   const random = new Random(drawn.seed).fork(STREAM);
@@ -49,18 +48,14 @@ export function suspectsIn(decisions: readonly Decision[]): ReadonlySet<ReplicaI
 function withSetup(random: Random, plan: Plan, maxFaulty: number): Plan {
   const choice = random.below(10);
   if (plan.applications === true || plan.callers === true) return plan;
-  if (choice >= 5) {
-    if (!random.chance(0.8)) return atLevel(plan, 3);
-    return random.chance(0.25) ? atLevel(plan, NEWEST_FEATURE_LEVEL - 1) : plan;
-  }
+  if (choice >= 5) return random.chance(0.8) && !random.chance(0.25) ? plan : atOldestLevel(plan);
   // The room among the f is left to the faults that concern changes.
   if (choice >= 2) return withApplications(plan, random.chance(0.3) ? maxFaulty : 0);
-  const { clientsMax: _, ...parameters } = plan.parameters;
-  return { ...plan, parameters: { ...parameters, treeFrom: undefined, featureLevel: 1 + random.below(2) } };
+  return atOldestLevel(plan);
 }
 
-function atLevel(plan: Plan, featureLevel: number): Plan {
-  return { ...plan, parameters: { ...plan.parameters, featureLevel } };
+function atOldestLevel(plan: Plan): Plan {
+  return { ...plan, parameters: { ...plan.parameters, featureLevel: OLDEST_FEATURE_LEVEL } };
 }
 
 /**

@@ -1,4 +1,5 @@
 import { Random } from "@destiny/core/kernel/random";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { type ConnectDecision, type Decision, faultyIn } from "./decisions.ts";
 import { drawOperation } from "./draw.ts";
 import { lightened, suspectsIn } from "./draw-changes.ts";
@@ -11,22 +12,20 @@ const TWIN_CALLS = 4;
 const TWIN_PAUSE_MICROS = 200_000;
 /** A client table of this size allows each identity two sessions. */
 const FEW_SESSIONS = 32;
-const LEVEL_WITHOUT_SESSIONS = 4;
 /** Right, or a second or an hour off. */
 const CLOCK_OFFSETS = [0, 0, 1_000, -1_000, 3_600_000, -3_600_000];
 
 /**
  * The plan with clients that connect again and share keys, and with replicas that lie to clients. Half of the
- * plans begin at the last feature level without client sessions. Half of a plan's changes remove a client's
+ * plans begin at the oldest feature level. Half of a plan's changes remove a client's
  * key or admit it again.
  */
 export function withConnections(plan: Plan, maxFaulty: number): Plan {
   const random = new Random(plan.seed).fork(STREAM);
-  const level = random.chance(0.5) && { featureLevel: LEVEL_WITHOUT_SESSIONS };
-  const table = plan.parameters.featureLevel === undefined &&
-    random.chance(0.3) && { clientsMax: FEW_SESSIONS };
+  const level = random.chance(0.5) && { featureLevel: OLDEST_FEATURE_LEVEL };
+  const table = random.chance(0.3) && { clientsMax: FEW_SESSIONS };
   const parameters = { ...level, ...table, ...plan.parameters };
-  const mayClone = parameters.featureLevel === undefined && plan.applications !== true;
+  const mayClone = plan.applications !== true;
   const liars = drawLiars(random.fork(3), plan, maxFaulty);
   const [home = random.below(plan.n)] = faultyIn(liars);
   const decisions = [

@@ -1,9 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 
-/**
- * `disjoint` replaces all members at once. `upgrade` converts the service's data, and turns a flat state into
- * a tree.
- */
+/** `disjoint` replaces all members at once. `upgrade` converts the service's data. */
 export const CHANGE_TYPES = [
   "replace",
   "rotate",

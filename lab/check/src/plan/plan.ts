@@ -55,8 +55,8 @@ export interface Plan {
   readonly forgesVouches?: true;
   /** Whether the workload causes all faults and lies itself, each at the moment of a call. */
   readonly isDirected?: true;
-  /** Whether the callers use ordered collections: from the start, or from the first change, which is an upgrade. */
-  readonly tables?: "founded" | "moved";
+  /** Whether the callers use tables, whose second version runs from the start or from the first change. */
+  readonly tables?: "founded" | "upgraded";
   /** Present if the signers are external, so that a new one needs the approval of administrators. */
   readonly signers?: "external";
   /** A low limit on the replies that replicas keep. */

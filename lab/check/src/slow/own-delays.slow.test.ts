@@ -39,7 +39,7 @@ interface Conduct {
   readonly settleSeconds?: number;
   readonly parameters?: Partial<Parameters>;
   readonly protocol?: string;
-  /** Whether it signs without a permit and sends to all replicas, as a late library before 0.8.0 does. */
+  /** Whether it signs without a permit and sends to all replicas. */
   readonly sendsToAll?: boolean;
 }
 

@@ -6,8 +6,6 @@ import { resourceUse, watchBusiestThread } from "@destiny/operator/local/resourc
 export interface ReplicaUse {
   readonly replica: number;
   readonly cpuSeconds: number;
-  /** @deprecated Always 0: the time of an embedded signer is part of `cpuSeconds`. */
-  readonly signerCpuSeconds: number;
   /** Memory in use at the end. */
   readonly residentBytes: number;
 }
@@ -75,7 +73,7 @@ export class ClusterUse {
     return [...this.#pids].flatMap(([replica, pid]) => {
       const own = resourceUse(pid);
       if (own === null) return [];
-      return [{ replica, cpuSeconds: own.cpuSeconds, signerCpuSeconds: 0, residentBytes: own.residentBytes }];
+      return [{ replica, cpuSeconds: own.cpuSeconds, residentBytes: own.residentBytes }];
     });
   }
 }

@@ -1,4 +1,3 @@
-import { type Build, loadBuild } from "@destiny/check/crowd/build";
 import { type CrowdPlan, drawCrowdPlan, FAULTS, faultyOf, TRIGGERS } from "@destiny/check/crowd/crowd-plan";
 import { RECOVERY_SECONDS } from "@destiny/check/crowd/recovery";
 import {
@@ -12,7 +11,6 @@ import { decimal, replicasOption, seedRange, whole } from "@destiny/cli/options/
 import { Failure, UsageError } from "@destiny/cli/output/failure";
 import { printLine } from "@destiny/cli/output/print";
 import { CATALOGUE } from "@destiny/core/catalogue";
-import { asError } from "@destiny/core/kernel/thrown";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { Command, Option } from "commander";
 
@@ -20,7 +18,6 @@ const EXAMPLES = `
 Examples:
   destiny sim-crowd --seeds 1..4 --replicas 4 --users 200
   destiny sim-crowd --seeds 7 --trigger pause --fault none --timeline
-  destiny sim-crowd --release ../destiny-0.7.0 --old 0.5
 
 Each seed draws whatever no option gives. The load is light, a trigger disturbs the cluster, and the load is light again. A seed
 fails if a refused call executes, or if service is not normal ${RECOVERY_SECONDS} s after the trigger, plus the time that the backlog needs.
@@ -30,7 +27,6 @@ const LISTED_KINDS = 5;
 
 interface CrowdOptions extends Partial<CrowdPlan> {
   readonly seeds: { readonly first: number; readonly last: number };
-  readonly release?: string;
   readonly timeline?: boolean;
 }
 
@@ -61,38 +57,24 @@ export function simCrowdCommand(): Command {
     .addOption(new Option("--trigger <name>", "what disturbs the cluster").choices(TRIGGERS))
     .option("--seconds <number>", "how long the trigger lasts", whole(1, 600))
     .addOption(new Option("--fault <name>", "what f replicas do from the trigger on").choices(FAULTS))
-    .option("--release <folder>", "a built checkout of version 0.7.0 or later; without it no user is old")
-    .option("--old <share>", "the share of the users that run the library of --release", decimal(0, 1))
-    .option("--old-replicas", "run the replicas of --release")
     .option("--overtime <seconds>", "how long to wait for a late recovery (default: 10)", whole(10, 600))
     .option("--timeline", "print the calls and the traffic of each second")
     .addHelpText("after", EXAMPLES)
     .action(simCrowd);
 }
 
-async function simCrowd({ seeds, release: folder, timeline, ...given }: CrowdOptions): Promise<void> {
-  if (folder === undefined && (given.old || given.oldReplicas))
-    throw new UsageError("--old and --old-replicas need --release with the folder of a built release");
-  const release = folder === undefined ? undefined : await loadRelease(folder);
+async function simCrowd({ seeds, timeline, ...given }: CrowdOptions): Promise<void> {
   const failed: number[] = [];
   for (let seed = seeds.first; seed <= seeds.last; seed += 1) {
-    const plan = drawCrowdPlan(seed, release ? given : { ...given, old: 0 });
+    const plan = drawCrowdPlan(seed, given);
     checkPlan(plan);
     printLine(describePlan(plan));
-    const result = await runCrowd(plan, release, timeline ? printSecond : undefined);
-    printResult(plan, result);
+    const result = await runCrowd(plan, timeline ? printSecond : undefined);
+    printResult(result);
     if (result.violations.length > 0) failed.push(seed);
   }
   if (failed.length > 0)
     throw new Failure(`${failed.length} of ${seeds.last - seeds.first + 1} seeds fail: ${failed.join(", ")}`);
-}
-
-function loadRelease(folder: string): Promise<Build> {
-  return loadBuild(folder).catch((error) => {
-    throw new UsageError(
-      `${folder} is not a built checkout of version 0.7.0 or later: ${asError(error).message}`,
-    );
-  });
 }
 
 function checkPlan(plan: CrowdPlan): void {
@@ -108,26 +90,24 @@ function checkPlan(plan: CrowdPlan): void {
 }
 
 function describePlan(plan: CrowdPlan): string {
-  const { seed, protocol, replicas, mbit, rtt, users, old, spread, bytes, base, trigger, seconds, fault } =
-    plan;
+  const { seed, protocol, replicas, mbit, rtt, users, spread, bytes, base, trigger, seconds, fault } = plan;
   return [
-    `seed ${seed}: ${protocol}, ${replicas} ${plan.oldReplicas ? "old " : ""}replicas, ${mbit} Mbit/s, ${rtt} ms`,
-    `${users} users${spread ? ", spread" : ""}${old > 0 ? `, ${Math.round(100 * old)} % old` : ""}`,
+    `seed ${seed}: ${protocol}, ${replicas} replicas, ${mbit} Mbit/s, ${rtt} ms`,
+    `${users} users${spread ? ", spread" : ""}`,
     `${bytes} bytes at load ${base}`,
     `${trigger}${trigger === "spike" ? ` to ${plan.spike}` : ""}, ${seconds} s`,
     `fault ${fault}`,
   ].join("; ");
 }
 
-function printResult({ old }: CrowdPlan, result: CrowdResult): void {
+function printResult(result: CrowdResult): void {
   const { violations, normalAfter, allowed, during, capacity, viewChanges } = result;
   const verdict = violations.length === 0 ? "ok" : `FAIL (${violations.join("; ")})`;
   const recovery = `${normalAfter === null ? "not normal at the end" : `normal after ${normalAfter} s`}, ${allowed} s allowed`;
   printLine(
     `  ${verdict}: ${recovery}; ${during.toFixed(2)} of ${capacity} puts/s during the trigger; view changes ${viewChanges}`,
   );
-  if (old < 1) printLine(`  calls: ${describeOutcomes(result.outcomes)}`);
-  if (old > 0) printLine(`  old users' calls: ${describeOutcomes(result.oldOutcomes)}`);
+  printLine(`  calls: ${describeOutcomes(result.outcomes)}`);
 }
 
 function printSecond({ second, viewChanges, clientsAt, uplinks, messages, ...outcomes }: CrowdSecond): void {

@@ -49,15 +49,15 @@ export function paperScenario({ wan, profile, scale }: Surroundings, choice: Cho
 }
 
 /**
- * The last feature level at which execution does not wait behind five unstable checkpoints. The authors'
- * MirBFT has no such limit, and one of its rounds at 301 replicas spans five checkpoints.
+ * The scenario with these parameters, as every figure with processors runs it. MirBFT does not wait behind five
+ * unstable checkpoints: the authors' program has no such limit, and one round at 301 replicas spans five.
  */
-const MIRBFT_LEVEL = { featureLevel: 8 };
-
-/** The scenario with these parameters, and with those that its protocol has in every figure with processors. */
 export function withParameters(scenario: Scenario, parameters?: Partial<Parameters>): Scenario {
-  const all = scenario.protocol === "mirbft-static" ? { ...MIRBFT_LEVEL, ...parameters } : parameters;
-  return all === undefined ? scenario : { ...scenario, parameters: all };
+  return {
+    ...scenario,
+    ...(parameters && { parameters }),
+    ...(scenario.protocol === "mirbft-static" && { unboundedCheckpoints: true }),
+  };
 }
 
 /** Replicas go round the paper's ten regions, so ten neighbours are one in each. */

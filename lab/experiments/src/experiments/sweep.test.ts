@@ -1,5 +1,3 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { defaultParameters } from "@destiny/core/parameters";
 import { fakeResult } from "@destiny/testkit/experiments/fake-result";
 import { expect, test } from "vitest";
 import { keyOf } from "../records/record.ts";
@@ -143,10 +141,7 @@ test("MirBFT alone executes on behind unstable checkpoints, as the authors' prog
   const grids = [{ replicas: [301], batches: [200], payloadBytes: [512] }];
   const waits = sweepCourses({ ...SPECIFICATION, protocols: ["mirbft-static", "rcc", "destiny"], grids })
     .map((course) => only(course.next(() => undefined)))
-    .map(({ protocol, parameters }) => [
-      protocol,
-      rulesOf(defaultParameters(301, parameters)).boundedCheckpoints,
-    ]);
+    .map(({ protocol, unboundedCheckpoints }) => [protocol, unboundedCheckpoints !== true]);
   expect(Object.fromEntries(waits)).toEqual({ "mirbft-static": false, rcc: true, destiny: true });
 });
 

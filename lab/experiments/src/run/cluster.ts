@@ -60,7 +60,7 @@ export class EvaluationCluster {
   readonly #clients = new Map<ReplicaId, number>();
 
   constructor(scenario: Scenario, protocol: Protocol, profile: CostProfile, { wan, recorder }: Surroundings) {
-    const { replicas: n, seed } = scenario;
+    const { replicas: n, seed, unboundedCheckpoints } = scenario;
     this.#scenario = scenario;
     this.profile = profile;
     this.parameters = evaluationParameters(scenario, REQUEST_BYTES);
@@ -101,7 +101,7 @@ export class EvaluationCluster {
         const common = { self, faults, parameters, clientPolicy, service, outbox, hash: fastDigest };
         const monotonicClock = (): number => this.world.monotonicClockOf(self);
         const replies = repliesOf(protocol, parameters);
-        const replica = new Replica({ ordering, replies, monotonicClock, ...common });
+        const replica = new Replica({ ordering, replies, monotonicClock, unboundedCheckpoints, ...common });
         this.#replicas[self] = replica;
         return replica;
       },

@@ -90,6 +90,8 @@ export interface Scenario {
    * time-outs.
    */
   readonly parameters?: Partial<Parameters>;
+  /** Whether replicas execute on, however many checkpoints are not stable. */
+  readonly unboundedCheckpoints?: true;
   /** Whether the simulator takes no short cuts: neither counted votes nor time slices (see its README). */
   readonly exact: boolean;
 }

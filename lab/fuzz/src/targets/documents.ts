@@ -42,7 +42,7 @@ const report: MachineReport = {
   failure: null,
   fetched: null,
   isStable: true,
-  engine: { version: "1", featureLevel: 1 },
+  engine: { version: "1", featureLevel: 9 },
   services: [{ name: "bank", version: "1" }],
   signers: [null],
   standbyKey: null,

@@ -53,7 +53,7 @@ export class DecidedLog {
   }
 
   get table(): AttachmentTable {
-    return present(this.stage.state.attachments, "feature level 8");
+    return present(this.stage.state.attachments, "the table of attachments");
   }
 
   /** Loads a checkpoint of a state, by default the newest, as this member. */

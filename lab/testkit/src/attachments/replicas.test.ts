@@ -17,7 +17,7 @@ test.each(["destiny", "dqpbft", "single-pbft", "chained-hotstuff", "mirbft"])(
     const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create() });
     const ann = cluster.addClient(0);
     const rival = cluster.addClient(1);
-    const at = (self: number) => present(cluster.replica(self).attachments, "feature level 8");
+    const at = (self: number) => present(cluster.replica(self).attachments, "the table of attachments");
     const downloadsAfter = (operation: Uint8Array) => {
       ann.submit([operation]);
       cluster.run(2_000_000);

@@ -120,16 +120,13 @@ test("one caller cannot use up the uploads of its organisation, nor an organisat
   expect(log.table.excessOf(user(39, "rival"), bytesMax)).toBeNull();
 });
 
-test.each([
-  { featureLevel: 9, isLimited: true },
-  { featureLevel: 8, isLimited: false },
-])("the keys of an owner share its uploads, also when a key changes its owner: %j", (given) => {
-  const { log } = open("", { featureLevel: given.featureLevel });
+test("the keys of an owner share its uploads, also when a key changes its owner", () => {
+  const { log } = open("");
   for (const name of "vwxyz") log.owners.set(keyOf(name), "acme");
   for (let index = 0; index < 39; index += 1)
     log.table.announce(fileOf(`${index}`, bytesMax), keyOf("vwxyz"[index % 5] as string), START);
   const isRefused = (name: string) => log.table.excessOf(keyOf(name), bytesMax) !== null;
-  expect([isRefused("z"), isRefused("ann")]).toEqual([given.isLimited, false]);
+  expect([isRefused("z"), isRefused("ann")]).toEqual([true, false]);
   log.owners.set(keyOf("v"), "globex");
   log.announce("v", fileOf("0"), CANCEL_KIND);
   expect([isRefused("z"), isRefused("v")]).toEqual([false, false]);
@@ -185,13 +182,6 @@ test("an owner's cancellations and reservations leave a limited number of record
   expect([cancels("h"), reserves("ann", "i")]).toEqual([true, true]);
 });
 
-test("at feature level 8, reservations and cancellations are malformed operations", () => {
-  const { log, state } = open("", { featureLevel: 8 });
-  for (const kind of [RESERVE_KIND, CANCEL_KIND])
-    expect(log.announce("ann", FILE, kind)).toEqual({ ok: false, code: OutcomeCode.Malformed });
-  expect(state()).toBe("announced");
-});
-
 test("an announcement is refused for its form, or by the service", () => {
   const { log } = open();
   const refusal = (fields: object) => textOf(log.announce("ann", { ...fileOf("other"), ...fields }));
@@ -205,12 +195,6 @@ test("an announcement is refused for its form, or by the service", () => {
   const store = new Stage({}, { service: new KeyValue() });
   const results = store.execute(...timed(START, request("ann", 1, [encodeAnnouncement(FILE)]))).flat();
   expect(results.map((each) => textOf(decodeOutcome(each))).join()).toContain("takes no attachments");
-});
-
-test("at feature level 7, announcements and reports are malformed operations", () => {
-  const log = new DecidedLog([..."abc"], { featureLevel: 7 });
-  const malformed = { code: OutcomeCode.Malformed };
-  expect([log.announce("ann", FILE), ...log.report("a", [FILE.id])]).toMatchObject([malformed, malformed]);
 });
 
 test("a member that is about to leave is no sufficient holder, until the change is cancelled", () => {

@@ -6,6 +6,7 @@ import {
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { statementOf } from "@destiny/core/wire/claim";
 import { type ProvenReply, rootOfReply } from "@destiny/core/wire/clients/reply";
@@ -82,7 +83,7 @@ export const REPORT: MachineReport = {
   failure: null,
   fetched: null,
   isStable: true,
-  engine: { version: "test", featureLevel: 3 },
+  engine: { version: "test", featureLevel: NEWEST_FEATURE_LEVEL },
   services: [],
   signers: [null],
   standbyKey: null,

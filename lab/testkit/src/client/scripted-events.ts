@@ -61,14 +61,12 @@ export class ScriptedEvents {
   #isUpgraded = false;
   readonly #followers = new WeakMap<LinkUser, EpochFollower>();
 
-  /** With the clients' `names`, the cluster is of feature level 5. */
   constructor(eventsKept = 1_000, service: Pick<Service, "mayReadEvents"> = {}, names?: Names) {
     clusters += 1;
     // Streams share pages by the description, so each cluster needs its own.
     this.description = {
       ...this.#cluster.description([]),
       pipeline: clusters,
-      ...(names && { featureLevel: 5 }),
     };
     this.#log = new EventLog({ eventsKept });
     this.#log.open(new StateTree(new HotNodes(digestOf, new MemoryNodes())));

@@ -1,5 +1,6 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -44,8 +45,8 @@ function upgraded(count: number): Service {
   const before = v1.create();
   const after = v2.create();
   before.apply(v1.command("fill", count));
-  new Convertible(before, [v1, v2], 4).prepare("2")();
-  after.state.setFeatureLevel?.(4, undefined, true);
+  new Convertible(before, [v1, v2], NEWEST_FEATURE_LEVEL).prepare("2")();
+  after.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, undefined, true);
   after.state.load(pagesOf(before.state));
   return after;
 }
@@ -117,7 +118,7 @@ test("a conversion continues after a restart of all replicas and after a state t
 });
 
 test("the readings of one replica run no step, and a request that needs the time waits for clocks that agree", () => {
-  const stage = new Stage({ treeFrom: 0 }, { service: upgraded(30) });
+  const stage = new Stage({}, { service: upgraded(30) });
   const remaining = () => stage.state.background()?.progress()[0]?.remaining;
   for (const clock of [1, 2, 3]) stage.run(stage.reading("host 0", clock));
   expect(remaining()).toBe(30);
@@ -131,7 +132,7 @@ test("the readings of one replica run no step, and a request that needs the time
 });
 
 test("a scheduled command that meets an unfinished index runs again after the build", () => {
-  const stage = new Stage({ treeFrom: 0 }, { service: upgraded(7) });
+  const stage = new Stage({}, { service: upgraded(7) });
   stage.run(request("client", 1, operationOf(v2.command("later"))));
   const scheduledAt = (clock: number): number => {
     stage.agree(clock);
@@ -142,22 +143,17 @@ test("a scheduled command that meets an unfinished index runs again after the bu
 });
 
 test.each([
-  [5, "fill", 20_000, false],
-  [6, "fill", 20_000, true],
-  [6, "fillLater", 20_000, true],
-  [8, "fill", 100_000, false],
-  [9, "fill", 100_000, true],
-] as const)(
-  "at level %i, the writes of %s reach checkpointBytes %i: %s",
-  (featureLevel, name, bytes, isDue) => {
-    const { call, status, runUntil } = start("destiny", 0, {
-      service: () => v1.create(),
-      parameters: { featureLevel, checkpointBytes: bytes },
-    });
+  ["fill", 100_000, true],
+  ["fillLater", 100_000, true],
+  ["fill", 1_000_000, false],
+] as const)("the writes of %s reach checkpointBytes %i: %s", (name, bytes, isDue) => {
+  const { call, status, runUntil } = start("destiny", 0, {
+    service: () => v1.create(),
+    parameters: { checkpointBytes: bytes },
+  });
 
-    call(v1.command(name, 1_000));
-    runUntil(() => status(0).stable > 0);
+  call(v1.command(name, 1_000));
+  runUntil(() => status(0).stable > 0);
 
-    expect(status(0).stable > 0).toBe(isDue);
-  },
-);
+  expect(status(0).stable > 0).toBe(isDue);
+});

@@ -1,5 +1,7 @@
-// What a replica does around ordered collections, and around their move out of the hashed tree.
+// What a replica does around collections: quotas, upgrades, live queries and proofs.
+
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import {
   decodeProvenEntry,
@@ -50,23 +52,21 @@ function write({ rows }: State, writes: Write[]): void {
   }
 }
 
-const define = (rules: string, collections: object, more?: object) =>
+const define = (collections: object, more?: object) =>
   defineService({
     name: "rows",
-    rules,
     collections,
     commands: { write },
     queries: QUERIES,
     ...more,
   } as never);
-const HASHED = define("0.6", { rows: plain });
-const NEXT = { version: "2", previous: HASHED, fromPrevious: "unchanged" };
-const MOVED = define("0.7", { rows: plain }, NEXT);
-const SUMMED = define("0.7", { rows: summed }, NEXT);
+const FIRST = define({ rows: plain });
+const NEXT = { version: "2", previous: FIRST, fromPrevious: "unchanged" };
+const SECOND = define({ rows: plain }, NEXT);
+const SUMMED = define({ rows: summed }, NEXT);
 
 const filling = (length: number): Write[] =>
   Array.from({ length }, (_, at) => [`${at}`.padStart(4, "0"), at]);
-/** The first step moves the keys below "1000". */
 const ROWS = filling(1_010);
 
 /** One replica's execution of the service, through restarts and an upgrade. */
@@ -76,19 +76,19 @@ class Execution {
   readonly #parameters: Partial<Parameters>;
   #timestamp = 0;
 
-  constructor(version: typeof HASHED, parameters: Partial<Parameters> = {}) {
+  constructor(version: typeof FIRST, parameters: Partial<Parameters> = {}) {
     this.#parameters = parameters;
     this.restart(version);
   }
 
-  restart(version: typeof HASHED): void {
+  restart(version: typeof FIRST): void {
     this.service = version.create();
-    this.service.state.setFeatureLevel?.(7);
+    this.service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     this.stage = new Stage(this.#parameters, { service: this.service, after: this.stage });
   }
 
-  upgrade(version: typeof HASHED): void {
-    new Convertible(this.service, [HASHED, version], 7).prepare("2")();
+  upgrade(version: typeof FIRST): void {
+    new Convertible(this.service, [FIRST, version], NEWEST_FEATURE_LEVEL).prepare("2")();
     this.restart(version);
   }
 
@@ -144,8 +144,8 @@ test.each([
   },
 );
 
-test("entries keep their owner through the move, and a refused command is undone in both trees", () => {
-  const replica = new Execution(HASHED, shareOfAnn(1_000));
+test("entries keep their owner through an upgrade, and a refused command is undone", () => {
+  const replica = new Execution(FIRST, shareOfAnn(1_000));
   const keys = ["!", "!📦", "한", "é", "📦"];
   const writeOwn = (amount: number | null, client?: string) =>
     replica.write(
@@ -157,11 +157,10 @@ test("entries keep their owner through the move, and a refused command is undone
   const usage = () => replica.quota.shares[0]?.bytes;
   const owned = usage();
   expect(owned).toBeGreaterThan(100);
-  replica.upgrade(MOVED);
+  replica.upgrade(SECOND);
   for (const _ of replica.steps()) {
     expect(usage()).toBe(owned);
     const before = readAll(replica);
-    // These rows lie on both sides of the first key that has not moved.
     expect(replica.write(ROWS.slice(980), "bob")).toBe("null");
     expect(
       replica.write([...ROWS.slice(980).map(([key]): Write => [`${key}+`, 1]), ["0000", null], ["📦", null]]),
@@ -172,8 +171,8 @@ test("entries keep their owner through the move, and a refused command is undone
   expect([writeOwn(null, "bob"), usage()]).toEqual(["null", 0]);
 });
 
-test("sums that come with the move count each entry once, whichever tree a write meets", () => {
-  const replica = new Execution(HASHED);
+test("sums that come with an upgrade count each entry once, whenever it is written", () => {
+  const replica = new Execution(FIRST);
   const model = new Map(ROWS);
   replica.write(ROWS);
   replica.upgrade(SUMMED);
@@ -194,11 +193,6 @@ test("sums that come with the move count each entry once, whichever tree a write
   expect([replica.read("sum"), replica.read("oddSum")]).toEqual(
     [amounts, amounts.filter((each) => each % 2)].map(sumOf),
   );
-  const hashed = [...(replica.stage.state.quota?.sizes.serviceEntries.entries() ?? [])];
-  expect(
-    hashed.map(({ key }) => decodeUtf8(key)),
-    "only the catalog is left",
-  ).toEqual(["##"]);
 });
 
 /** Returns a function that fails if a query has changed unnoticed, and gives the queries that had to run again. */
@@ -217,8 +211,8 @@ function subscribe(replica: Execution): () => string[] {
   };
 }
 
-test("live queries notice every change before, during and after the move", () => {
-  const replica = new Execution(HASHED);
+test("live queries notice every change before, during and after the steps of an upgrade", () => {
+  const replica = new Execution(FIRST);
   replica.write(ROWS);
   let update = subscribe(replica);
   const change = (): void => {
@@ -253,19 +247,16 @@ function open(proof: ProvenEntry, key: string): string | undefined {
   return value && decodeUtf8(value).split("\n").at(-1);
 }
 
-test("a proof shows an entry in either tree, and cannot hide or change it", () => {
-  const replica = new Execution(HASHED);
+test("a proof shows an entry, and cannot hide or change it", () => {
+  const replica = new Execution(FIRST);
   replica.write([...ROWS, ["📦", 1]]);
-  replica.upgrade(MOVED);
-  for (const _ of replica.steps()) {
-    const prove = proofsOf(replica);
-    expect(["0007", "1009", "📦", "0007+"].map((key) => open(prove(key), key))).toEqual([
-      '{"amount":7}',
-      '{"amount":1009}',
-      '{"amount":1}',
-      undefined,
-    ]);
-  }
+  const first = proofsOf(replica);
+  expect(["0007", "1009", "📦", "0007+"].map((key) => open(first(key), key))).toEqual([
+    '{"amount":7}',
+    '{"amount":1009}',
+    '{"amount":1}',
+    undefined,
+  ]);
   const old = present(proofsOf(replica)("0007").ordered, "a path");
   replica.write([["0007", 9]]);
   const prove = proofsOf(replica);
@@ -283,7 +274,7 @@ test("a proof shows an entry in either tree, and cannot hide or change it", () =
 });
 
 /** The digest after one command. */
-function rootAfterWrites(version: typeof HASHED): string {
+function rootAfterWrites(version: typeof FIRST): string {
   const replica = new Execution(version);
   expect(replica.write(ROWS)).toBe("null");
   return toHex(replica.stage.checkpoint().root);
@@ -291,17 +282,17 @@ function rootAfterWrites(version: typeof HASHED): string {
 
 test("an edit that reorders a command's writes changes no digest", () => {
   const commands = { write: (state: State, writes: Write[]) => write(state, writes.toReversed()) };
-  expect(rootAfterWrites(define("0.7", { rows: plain }, { ...NEXT, commands }))).toBe(rootAfterWrites(MOVED));
+  expect(rootAfterWrites(define({ rows: plain }, { ...NEXT, commands }))).toBe(rootAfterWrites(SECOND));
 });
 
 test("a declared collection changes no digest before its first write, which records the type of its keys", () => {
   const added = collection().withKey("number");
-  expect(rootAfterWrites(define("0.7", { added, rows: plain }, NEXT))).toBe(rootAfterWrites(MOVED));
+  expect(rootAfterWrites(define({ added, rows: plain }, NEXT))).toBe(rootAfterWrites(SECOND));
 
-  const replica = new Execution(define("0.7", { rows: collection() }));
+  const replica = new Execution(define({ rows: collection() }));
   replica.write(filling(1));
   expect(() => {
-    replica.restart(define("0.7", { rows: added }));
+    replica.restart(define({ rows: added }));
     replica.service.state.background?.checkProgram();
   }).toThrow("keep the type of the keys");
 });

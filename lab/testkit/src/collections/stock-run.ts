@@ -40,10 +40,10 @@ export class StockRun {
   readonly #unjudged: [Step[], Submission][] = [];
   #transfers = 0;
 
-  constructor(protocol: Protocol, featureLevel: number, seed: number, rules?: "0.7") {
+  constructor(protocol: Protocol, featureLevel: number, seed: number) {
     const n = protocol.faults(4).kind === "hybrid" ? 3 : 4;
     const service = (): Service => {
-      const created = stock.create(rules);
+      const created = stock.create();
       created.state.setFeatureLevel?.(featureLevel);
       return created;
     };

@@ -28,36 +28,32 @@ function runOnKey(items: Collection<Item>, step: Extract<Step, { key: string }>)
 }
 
 /** The command `run` returns each step's result as it was at that step. */
-const define = (rules: "0.7" | undefined) =>
-  defineService({
-    name: "stock",
-    ...(rules && { rules }),
-    collections: {
-      items: collection<Item>().withIndexes({
-        shelf: ({ owner, place }) => [owner, place.shelf],
-        count: ({ owner, place }) => (place.count === 0 ? undefined : [owner, place.count]),
-      }),
+const definition = defineService({
+  name: "stock",
+  collections: {
+    items: collection<Item>().withIndexes({
+      shelf: ({ owner, place }) => [owner, place.shelf],
+      count: ({ owner, place }) => (place.count === 0 ? undefined : [owner, place.count]),
+    }),
+  },
+  commands: {
+    run({ items }, steps: Step[]) {
+      const run = (step: Step) => {
+        if (step.kind === "fail") throw new Error("the command fails after its writes");
+        if (step.kind !== "list") return runOnKey(items, step);
+        const { by, owner, reverse, limit } = step;
+        if (by === "key") return [...items.entries({ prefix: owner, reverse, limit })];
+        return [...items.index(by).entries({ prefix: [owner], reverse, limit })];
+      };
+      return steps.map((step) => JSON.stringify(run(step)));
     },
-    commands: {
-      run({ items }, steps: Step[]) {
-        const run = (step: Step) => {
-          if (step.kind === "fail") throw new Error("the command fails after its writes");
-          if (step.kind !== "list") return runOnKey(items, step);
-          const { by, owner, reverse, limit } = step;
-          if (by === "key") return [...items.entries({ prefix: owner, reverse, limit })];
-          return [...items.index(by).entries({ prefix: [owner], reverse, limit })];
-        };
-        return steps.map((step) => JSON.stringify(run(step)));
-      },
-      size: ({ items }) => items.size,
-    },
-  });
-
-const definition = define(undefined);
+    size: ({ items }) => items.size,
+  },
+});
 
 /** The service of the campaign with collections, and its encoded commands. */
 export const stock = {
-  create: (rules?: "0.7"): Service => define(rules).create(),
+  create: (): Service => definition.create(),
   run: (steps: Step[]): Uint8Array => definition.command("run", steps),
   size: (): Uint8Array => definition.command("size"),
 };

@@ -240,23 +240,3 @@ test.each([true, false])(
     expect(cluster.hasEnded).toBe(!external);
   },
 );
-
-test("at feature level 3 a removal executes as in version 0.3.0, and after an upgrade it ends leases", async () => {
-  const cluster = new Cluster(
-    await makeSurvey({ replicas: 3, admission: [ALICE, BOB], parameters: { featureLevel: 3 } }),
-  );
-  const waiting = new Cluster(cluster.survey);
-  waiting.propose(REMOVE_BOB).ready(0, 1);
-  expect(waiting.hasEnded).toBe(false);
-
-  cluster.hold(ALICE, "a");
-  cluster.hold(BOB, "b");
-  cluster.change(REMOVE_BOB);
-  cluster.tick();
-  expect(cluster.existing("a", "b")).toEqual(["a", "b"]);
-  expect(cluster.call(BOB, { type: "keepAlive", lease: 2 })).toBeNull();
-  cluster.change({ type: "upgrade" });
-  cluster.change({ type: "clients", change: { type: "remove-clients", clients: [ALICE] } });
-  cluster.tick();
-  expect(cluster.existing("a", "b")).toEqual(["b"]);
-});

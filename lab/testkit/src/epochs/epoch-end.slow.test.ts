@@ -35,7 +35,7 @@ function leaveBehind(simulation: Simulation<KeyValue>): void {
  * Ends the first epoch of a cluster in which a client keeps writing. Returns the handover of each replica.
  * The last one may be down.
  */
-function endEpoch(protocol: Protocol, treeFrom: number | undefined, isLastDown = false) {
+function endEpoch(protocol: Protocol, isLastDown = false) {
   const handovers = new Map<number, Handover>();
   const simulation = new Simulation({
     protocol,
@@ -43,7 +43,7 @@ function endEpoch(protocol: Protocol, treeFrom: number | undefined, isLastDown =
     seed: 1,
     epoch: epochOf,
     retryMicros: SECOND / 4,
-    parameters: { treeFrom, ...(isLastDown && { checkpointPeriod: 8, orderWindow: 16 }) },
+    parameters: isLastDown ? { checkpointPeriod: 8, orderWindow: 16 } : {},
     service: () => new KeyValue(),
     tap: {
       perform: (_host, effect) => [effect],
@@ -83,38 +83,31 @@ function endEpoch(protocol: Protocol, treeFrom: number | undefined, isLastDown =
   return { simulation, writer, handovers };
 }
 
-const cases = CATALOGUE.flatMap((protocol) => [{ protocol, treeFrom: 0 as number | undefined }]).concat(
-  CATALOGUE.slice(0, 1).map((protocol) => ({ protocol, treeFrom: undefined })),
-);
+test.each(CATALOGUE)("$name: the last Ready ends the epoch with one handover", (protocol) => {
+  const { simulation, writer, handovers } = endEpoch(protocol);
+  const { world } = simulation;
+  expect(handovers.size).toBe(N);
+  expect(new Set([...handovers.values()].map(({ slot, state }) => `${slot} ${state}`)).size).toBe(1);
+  const handover = handovers.get(0) as Handover;
+  const checks = handoverChecks(handover, digestOf);
+  const verdicts = checks.map((check) => world.trust.holds(check));
+  expect(applyVerdicts(checks, verdicts)).toBe(true);
+  expect(endsEpoch(handover, epochOf(world), digestOf)).toBe(true);
 
-test.each(cases)(
-  "$protocol.name, tree from $treeFrom: the last Ready ends the epoch with one handover",
-  (each) => {
-    const { simulation, writer, handovers } = endEpoch(each.protocol, each.treeFrom);
-    const { world } = simulation;
-    expect(handovers.size).toBe(N);
-    expect(new Set([...handovers.values()].map(({ slot, state }) => `${slot} ${state}`)).size).toBe(1);
-    const handover = handovers.get(0) as Handover;
-    const checks = handoverChecks(handover, digestOf);
-    const verdicts = checks.map((check) => world.trust.holds(check));
-    expect(applyVerdicts(checks, verdicts)).toBe(true);
-    expect(endsEpoch(handover, epochOf(world), digestOf)).toBe(true);
+  const { outstanding } = writer;
+  expect(outstanding).toBeGreaterThan(0);
+  simulation.crash(2);
+  handovers.delete(2);
+  simulation.restart(2);
+  world.run(5 * SECOND);
+  expect(writer.outstanding).toBe(outstanding);
+  expect(simulation.replica(2).status().epoch.finalSlot).toBe(handover.slot);
+  expect(handovers.get(2)?.state).toBe(handover.state);
+  expect(world.reports).toEqual([]);
+});
 
-    const { outstanding } = writer;
-    expect(outstanding).toBeGreaterThan(0);
-    simulation.crash(2);
-    handovers.delete(2);
-    simulation.restart(2);
-    world.run(5 * SECOND);
-    expect(writer.outstanding).toBe(outstanding);
-    expect(simulation.replica(2).status().epoch.finalSlot).toBe(handover.slot);
-    expect(handovers.get(2)?.state).toBe(handover.state);
-    expect(world.reports).toEqual([]);
-  },
-);
-
-test("a replica with a flat state that has missed the end fetches the tree, and restarts from it", () => {
-  const { simulation, handovers } = endEpoch(CATALOGUE[0] as Protocol, undefined, true);
+test("a replica that has missed the end fetches the state, and restarts from it", () => {
+  const { simulation, handovers } = endEpoch(CATALOGUE[0] as Protocol, true);
   const last = N - 1;
   simulation.restart(last);
   simulation.world.run(10 * SECOND);

@@ -14,7 +14,7 @@ const subject = subjectOf({ protocol: "destiny", n: 3, slow: 0 });
  * Plays the faults under the calls of clients whose first coordinator is replica 1. Returns how many calls
  * failed.
  */
-function failuresUnder(seed: number, faults: readonly Decision[], featureLevel = 4): number {
+function failuresUnder(seed: number, faults: readonly Decision[]): number {
   const calls = Array.from({ length: CLIENTS * CALLS }, (_, value): Decision => {
     const at = Math.floor((SPAN * value) / (CLIENTS * CALLS));
     return { kind: "command", at, client: value % CLIENTS, operations: [{ type: "put", key: value, value }] };
@@ -26,7 +26,7 @@ function failuresUnder(seed: number, faults: readonly Decision[], featureLevel =
     seed,
     delays,
     historySlots,
-    parameters: { featureLevel },
+    parameters: {},
     overTheWire: false,
     latency: { min: 5_000, max: 5_001 },
     retryMicros: SECOND,
@@ -42,13 +42,9 @@ test.each([1, 2])("lost messages make no call fail or execute out of order: seed
   expect(failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }])).toBe(0);
 });
 
-test.each([1, 2])("below level 4, lost messages make no call fail: seed %i", (seed) => {
-  expect(failuresUnder(seed, [{ kind: "loss", from: 0, until: SPAN, rate: 0.1, seed }], 3)).toBe(0);
-});
-
 test.each<Decision>([
   { kind: "pause", replica: 1, at: SECOND, forMicros: 4.5 * SECOND },
   { kind: "crash", replica: 1, at: SECOND, downMicros: 2 * SECOND, boundary: null, kept: 0 },
 ])("a coordinator's $kind makes no call fail or execute out of order", (fault) => {
-  for (const featureLevel of [3, 4]) expect(failuresUnder(1, [fault], featureLevel)).toBe(0);
+  expect(failuresUnder(1, [fault])).toBe(0);
 });

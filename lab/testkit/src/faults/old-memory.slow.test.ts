@@ -1,6 +1,5 @@
 import { type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { Milestones } from "@destiny/core/wire/peers/milestones";
 import { expect, test } from "vitest";
@@ -19,8 +18,8 @@ class Scene {
   #commands = 0;
   #reported = 0;
 
-  constructor(protocol: string, n: number, featureLevel = NEWEST_FEATURE_LEVEL) {
-    const parameters = { checkpointPeriod: 8, statusPeriod: SECOND, featureLevel };
+  constructor(protocol: string, n: number) {
+    const parameters = { checkpointPeriod: 8, statusPeriod: SECOND };
     const memory = (self: ReplicaId): { lost: boolean } => ({ lost: this.#lost.has(self) });
     this.cluster = Cluster.of(protocol, { n, seed: 1, retryMicros: SECOND, parameters, memory });
   }
@@ -52,7 +51,7 @@ class Scene {
     this.cluster.world.host(replica).disk.wipe();
   }
 
-  /** From now on these replicas send no milestones, like version 0.1.0. */
+  /** From now on these replicas send no milestones. */
   dropMilestonesOf(...replicas: readonly ReplicaId[]): void {
     this.cluster.drop(({ from, message }) => replicas.includes(from) && message instanceof Milestones);
   }
@@ -187,25 +186,8 @@ test("f peers that lie about what a replica has signed are not believed", () => 
   expect(scene.old).toEqual([2]);
 });
 
-test.each([
-  ["destiny", 3],
-  ["dqpbft", 4],
-] as const)(
-  "%s, n = %i: an upgraded replica signs while one peer is down and the others run 0.1.0",
-  (name, n) => {
-    const scene = new Scene(name, n, 1);
-    scene.work(1);
-    scene.dropMilestonesOf(...scene.cluster.replicas.slice(1));
-    scene.cluster.crash(0);
-    scene.cluster.crash(1);
-    scene.comeBack(0);
-    scene.work(2);
-    expect(scene.cluster.replica(0).status().lag).toBe(0);
-  },
-);
-
-test("from level 2 on a replica that hears no milestones signs nothing, and reports no lag", () => {
-  const scene = new Scene("destiny", 3, 2);
+test("a replica that hears no milestones signs nothing, and reports no lag", () => {
+  const scene = new Scene("destiny", 3);
   scene.work(1);
   scene.dropMilestonesOf(1, 2);
   scene.cluster.crash(0);
@@ -214,17 +196,4 @@ test("from level 2 on a replica that hears no milestones signs nothing, and repo
   scene.cluster.run(3 * SECOND);
   expect(scene.signedBy(0)).toBe(0);
   expect(scene.cluster.replica(0).status().lag).toBeNull();
-});
-
-test("at level 1 upgraded peers still notice an older copy of a disk", () => {
-  const scene = new Scene("destiny", 3, 1);
-  const { disk } = scene.cluster.world.host(2);
-  scene.work(1);
-  const old = disk.image();
-  scene.work(4);
-  scene.cluster.crash(2);
-  disk.putBack(old);
-  scene.comeBack(2);
-  expect(scene.old).toEqual([2]);
-  expect(scene.signedBy(2)).toBe(0);
 });

@@ -6,8 +6,8 @@ import type { Parameters } from "@destiny/core/parameters";
 import { Control } from "@destiny/core/wire/clients/control-operations";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
-import { CheckpointProof, CheckpointSig } from "@destiny/core/wire/peers/progress";
-import { FetchState, StateDigests, StatePages } from "@destiny/core/wire/peers/state-transfer";
+import { CheckpointSig } from "@destiny/core/wire/peers/progress";
+import { FetchState, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
@@ -137,9 +137,6 @@ class Scene {
   }
 }
 
-/** The state in numbered pages, as in clusters of before the tree. */
-const FLAT: Partial<Parameters> = { treeFrom: undefined };
-
 const bytesOf = (answers: readonly StatePages[]): number =>
   answers.reduce((sum, { pieces }) => sum + pieces.reduce((bytes, piece) => bytes + piece.length, 0), 0);
 
@@ -175,77 +172,6 @@ test.each(TESTED_PROTOCOLS)(
   },
 );
 
-test.each([
-  ["a replica", false],
-  ["a replica without a disk", true],
-])("%s in a cluster of before the tree fetches numbered pages", (_who, isWiped) => {
-  const scene = new Scene("destiny", 5, FLAT).outrun();
-  scene.load(5 * SECOND);
-  scene.comeBack(isWiped);
-  scene.expectRejoined();
-  expect(scene.cluster.count(MessageKind.FetchNodes)).toBe(0);
-  expect(scene.accused).toEqual([]);
-});
-
-/** An operator writes the slot into a replica's genesis, and restarts it. */
-function tell(scene: Scene, replica: ReplicaId, treeFrom: number): void {
-  scene.cluster.crash(replica);
-  scene.cluster.configure(replica, { treeFrom });
-  scene.cluster.restart(replica);
-}
-
-test("replicas that are switched to the tree one at a time agree on all states before and after", () => {
-  const scene = new Scene("destiny", 5, FLAT);
-  const { cluster } = scene;
-  const treeFrom = 100;
-  for (const replica of cluster.replicas) {
-    scene.load(SECOND);
-    cluster.run(SECOND);
-    tell(scene, replica, treeFrom);
-  }
-  scene.expectRejoined(SECOND);
-  const before = cluster.replica(0).status().checkpoint.seq;
-  expect([before > 0, before < treeFrom]).toEqual([true, true]);
-  scene.outrun(); // The late one has numbered pages, and fetches a tree.
-  expect(cluster.replica(0).status().checkpoint.seq).toBeGreaterThan(treeFrom);
-  scene.comeBack();
-  scene.expectRejoined();
-  expect(scene.received(StatePages).length).toBeGreaterThan(0);
-  for (const replica of cluster.replicas) cluster.crash(replica);
-  for (const replica of cluster.replicas) cluster.restart(replica);
-  scene.load(3 * SECOND);
-  scene.expectRejoined();
-  expect(scene.accused).toEqual([]);
-});
-
-test("replicas that are switched after the slot build the tree from their numbered pages", () => {
-  const scene = new Scene("destiny", 5, FLAT);
-  const { cluster } = scene;
-  const { network } = cluster.world;
-  scene.load(3 * SECOND);
-  cluster.run(2 * SECOND);
-  // No checkpoint is proven from here on: the newest ones can still become trees.
-  const loss = network.drop(
-    ({ content }) => content instanceof CheckpointSig || content instanceof CheckpointProof,
-  );
-  cluster.run(2 * SECOND);
-  const { checkpoint, stable } = cluster.replica(0).status();
-  expect(checkpoint.seq).toBeGreaterThan(stable);
-  for (const replica of cluster.replicas) tell(scene, replica, checkpoint.seq);
-  loss.lift();
-  scene.load(2 * SECOND);
-  scene.expectRejoined(5 * SECOND);
-  expect(cluster.replica(0).status().stable).toBeGreaterThan(checkpoint.seq);
-  expect(() => tell(scene, 0, 1_000)).toThrow(/saved as a tree, but the genesis does not say so/);
-});
-
-test("a slot before one that is certified is refused", () => {
-  const scene = new Scene("destiny", 5, FLAT);
-  scene.load(2 * SECOND);
-  scene.cluster.run(3 * SECOND);
-  expect(() => tell(scene, 0, 1)).toThrow(/has certified slot \d+ without it/);
-});
-
 test("only what differs is fetched, of several peers at once", () => {
   const scene = new Scene("destiny", 5).outrun();
   scene.comeBack();
@@ -255,22 +181,6 @@ test("only what differs is fetched, of several peers at once", () => {
   whole.expectRejoined();
   const [differing, all] = [scene, whole].map((each) => bytesOf(each.received(StatePages)));
   expect(differing).toBeLessThan((all ?? 0) - 10 * COMMAND_BYTES);
-  const sources = scene.cluster.sent.filter(({ message }) => message instanceof StatePages);
-  expect(new Set(sources.map(({ from }) => from)).size).toBeGreaterThan(1);
-});
-
-test("numbered pages: only what differs is fetched, and sources agree on the checkpoint that is kept for it", () => {
-  const scene = new Scene("destiny", 5, FLAT).outrun();
-  scene.load(5 * SECOND);
-  scene.comeBack();
-  scene.expectRejoined();
-  const asked = scene.cluster.sent.filter(({ message }) => message instanceof FetchState);
-  const pieces = asked.flatMap(({ message }) => (message as FetchState).pieces);
-  const { checkpoint } = scene.cluster.replica(scene.late).status();
-  expect(checkpoint.seq).toBeGreaterThan(0);
-  // The ledger's first page was full when the late replica went down.
-  const indices = pieces.map(({ index }) => index);
-  expect(Math.min(...indices.filter((index) => index >= 66))).toBeGreaterThan(66);
   const sources = scene.cluster.sent.filter(({ message }) => message instanceof StatePages);
   expect(new Set(sources.map(({ from }) => from)).size).toBeGreaterThan(1);
 });
@@ -297,41 +207,10 @@ const lies: readonly Lie[] = [
   ],
 ];
 
-/** About the digests of a state in numbered pages: those of a tree come as pages do. */
-const liesOnDigests: readonly Lie[] = [
-  [
-    "wrong digests",
-    (message) => {
-      if (!(message instanceof StateDigests) || message.digests.length === 0) return message;
-      const digests = message.digests.with(5, "x".repeat(32));
-      return new StateDigests({ ...message, digests });
-    },
-  ],
-  [
-    "another shape",
-    (message) => {
-      if (!(message instanceof StateDigests) || message.digests.length === 0) return message;
-      const shape = message.shape.slice();
-      shape[8] = 255;
-      return new StateDigests({ ...message, shape });
-    },
-  ],
-  [
-    "fewer digests",
-    (message) => {
-      if (!(message instanceof StateDigests) || message.digests.length === 0) return message;
-      return new StateDigests({ ...message, digests: message.digests.slice(0, -1) });
-    },
-  ],
-];
-
-test.each([
-  ...lies.map(([says, lie]) => ["a tree", says, lie, {}] as const),
-  ...[...lies, ...liesOnDigests].map(([says, lie]) => ["numbered pages", says, lie, FLAT] as const),
-])(
-  "%s: f sources that send %s are found out, each for itself, and the state comes from others",
-  (_form, _says, lie, form) => {
-    const scene = new Scene("destiny", 5, form).outrun();
+test.each(lies)(
+  "f sources that send %s are found out, each for itself, and the state comes from others",
+  (_says, lie) => {
+    const scene = new Scene("destiny", 5).outrun();
     scene.tamper(({ from, message }) => (from < 2 ? lie(message) : message));
     scene.load(5 * SECOND);
     scene.comeBack(true);
@@ -541,14 +420,11 @@ test.each(TESTED_PROTOCOLS)(
   },
 );
 
-test.each([
-  ...TESTED_PROTOCOLS.map(({ name }) => ({ name, featureLevel: 5, checkpoints: 1 })),
-  { name: "destiny", featureLevel: 4, checkpoints: 0 },
-])(
-  "$name at level $featureLevel: a request for a checkpoint, a restart and 40 slots give one checkpoint only at level 5",
-  ({ name, featureLevel, checkpoints }) => {
+test.each(TESTED_PROTOCOLS)(
+  "$name: a request for a checkpoint, a restart and 40 slots give one checkpoint",
+  ({ name }) => {
     const sizes = { checkpointPeriod: 256, orderWindow: 512, disseminationWindow: 512 };
-    const scene = new Scene(name, 4, { ...sizes, featureLevel });
+    const scene = new Scene(name, 4, sizes);
     scene.cluster.client(0).submit([Uint8Array.of(Control.Checkpoint)]);
     scene.cluster.run(2 * SECOND);
     scene.cluster.crash(scene.late);
@@ -559,9 +435,9 @@ test.each([
     const signed = scene.cluster.sent.flatMap(({ message }) =>
       message instanceof CheckpointSig ? [message.seq] : [],
     );
-    expect(new Set(signed).size).toBe(checkpoints);
+    expect(new Set(signed).size).toBe(1);
     expect(scene.cluster.replica(scene.late).status()).toMatchObject({
-      stable: signed[0] ?? 0,
+      stable: signed[0],
       transfers: 0,
     });
   },

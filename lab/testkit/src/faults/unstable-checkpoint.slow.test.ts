@@ -1,7 +1,6 @@
 // A replica restarts from its newest checkpoint, even if that checkpoint is not stable. Peers cannot fetch
 // such a state, so the replica must still serve the stable state, and the slots above it from its log.
 import { CATALOGUE } from "@destiny/core/catalogue";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { UNSTABLE_MAX } from "@destiny/core/replica/checkpoints/transfer/snapshots";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
@@ -15,8 +14,6 @@ const WRITER = 0;
 const FAULTY = 1;
 const LAGGING = 2;
 const MANY = 8;
-/** The last feature level at which replicas of 0.7.0 and 0.8.0 can be members. It has no bound on states. */
-const UNBOUNDED_LEVEL = 8;
 
 const CASES = CATALOGUE.map(({ name, faults }) => ({ name, n: faults(3).f === 1 ? 3 : 4 }));
 
@@ -50,9 +47,9 @@ function expectCatchUp(cluster: Cluster): void {
   expect(cluster.executed(LAGGING)).toEqual(cluster.executed(WRITER));
 }
 
-function startCluster({ name, n }: (typeof CASES)[number], featureLevel: number): Cluster {
-  const parameters = { statusPeriod: SECOND, checkpointPeriod: 4, featureLevel };
-  return Cluster.of(name, { n, seed: 1, retryMicros: 2 * SECOND, parameters });
+function startCluster({ name, n }: (typeof CASES)[number], unboundedCheckpoints = false): Cluster {
+  const parameters = { statusPeriod: SECOND, checkpointPeriod: 4 };
+  return Cluster.of(name, { n, seed: 1, retryMicros: 2 * SECOND, parameters, unboundedCheckpoints });
 }
 
 /** The slots of the states on a replica's disk. */
@@ -74,27 +71,27 @@ function isProof(message: Message): boolean {
 }
 
 describe.each(CASES)("$name: a needed replica catches up from restarted peers", (protocol) => {
-  function start(featureLevel: number): Cluster {
-    const cluster = startCluster(protocol, featureLevel);
+  function start(isUnbounded: boolean): Cluster {
+    const cluster = startCluster(protocol, isUnbounded);
     cluster.crash(LAGGING);
     return cluster;
   }
 
   test.each([
-    [0, 1, NEWEST_FEATURE_LEVEL],
-    [1, 1, NEWEST_FEATURE_LEVEL],
-    [3, UNSTABLE_MAX, NEWEST_FEATURE_LEVEL],
-    [3, MANY, UNBOUNDED_LEVEL],
-  ])("after %i stable and %i unstable checkpoints, at level %i", (stable, unstable, level) => {
-    const cluster = start(level);
+    [0, 1, false],
+    [1, 1, false],
+    [3, UNSTABLE_MAX, false],
+    [3, MANY, true],
+  ])("after %i stable and %i unstable checkpoints, unbounded: %s", (stable, unstable, isUnbounded) => {
+    const cluster = start(isUnbounded);
     takeCheckpoints(cluster, stable);
     cluster.drop(({ message }) => message instanceof CheckpointSig);
     takeCheckpoints(cluster, unstable);
     expectCatchUp(cluster);
   });
 
-  test.each([NEWEST_FEATURE_LEVEL, UNBOUNDED_LEVEL])("after a late proof, at level %i", (level) => {
-    const cluster = start(level);
+  test.each([false, true])("after a late proof, unbounded: %s", (isUnbounded) => {
+    const cluster = start(isUnbounded);
     cluster.drop(({ to, message }) => message instanceof CheckpointSig && to !== FAULTY);
     const proofs = cluster.hold(({ message }) => isProof(message));
     takeCheckpoints(cluster, 1);
@@ -102,7 +99,7 @@ describe.each(CASES)("$name: a needed replica catches up from restarted peers", 
     cluster.drop(({ message }) => message instanceof CheckpointSig);
     offer(cluster, 4 * MANY);
     cluster.run(2 * SECOND);
-    expect(statesOf(cluster, WRITER).length > UNSTABLE_MAX).toBe(level === UNBOUNDED_LEVEL);
+    expect(statesOf(cluster, WRITER).length > UNSTABLE_MAX).toBe(isUnbounded);
     proofs.lift();
     cluster.run(2 * SECOND);
     expectCatchUp(cluster);
@@ -111,7 +108,7 @@ describe.each(CASES)("$name: a needed replica catches up from restarted peers", 
 
 describe.each(CASES)("$name: a disk has at most five states that are not stable", (protocol) => {
   test("at a replica that gets no proofs, which continues with the next proof", () => {
-    const cluster = startCluster(protocol, NEWEST_FEATURE_LEVEL);
+    const cluster = startCluster(protocol);
     const loss = cluster.drop(
       ({ to, message }) => to === LAGGING && (isProof(message) || message instanceof CheckpointSig),
     );
@@ -143,7 +140,7 @@ test.each(CASES.filter(({ name }) => ["destiny", "dqpbft"].includes(name)))(
   "$name: a collector that withholds the proofs of early checkpoints does not pause the execution",
   ({ name, n }) => {
     // Each command makes a checkpoint due, and replica 0 collects all of the first period.
-    const parameters = { checkpointBytes: 1, pullDelay: SECOND, featureLevel: NEWEST_FEATURE_LEVEL };
+    const parameters = { checkpointBytes: 1, pullDelay: SECOND };
     const cluster = Cluster.of(name, { n, seed: 1, parameters });
     cluster.drop(({ from, message }) => from === 0 && isProof(message));
     for (let count = 0; count < 3 * UNSTABLE_MAX; count += 1) {

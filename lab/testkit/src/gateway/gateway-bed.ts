@@ -1,7 +1,7 @@
 import { EventEmitter, once } from "node:events";
 import { CursorTooOldError, ReadRefusedError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import { type Rules, rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "@destiny/core/kernel/rules";
 import type { ReadSource } from "@destiny/core/replica/base/read-source";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import {
@@ -125,7 +125,7 @@ export class GatewayBed {
   }
 
   #backend({
-    featureLevel = 3,
+    featureLevel = NEWEST_FEATURE_LEVEL,
     deadlineMillis: _,
     token,
     idempotency,

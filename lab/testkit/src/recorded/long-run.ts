@@ -53,9 +53,9 @@ export class LongRun {
   #open(featureLevel: number, isNewEpoch: boolean): Stage {
     const after = this.#stage;
     const epoch = { number: this.#epoch, slotsBefore: this.#epoch * ENTRIES };
-    const quota = featureLevel >= 5 && { quotaBytes: this.#workload === STORE ? 1_200_000 : 6_000_000 };
+    const quotaBytes = this.#workload === STORE ? 1_200_000 : 6_000_000;
     this.#stage = new Stage(
-      { featureLevel, treeFrom: 0, ...quota },
+      { featureLevel, quotaBytes },
       {
         service: this.#workload.create(featureLevel, after !== undefined),
         overrides: { epoch: { ...epoch, administrators: { keys: [], threshold: 1 } } },

@@ -6,7 +6,6 @@ import { encodeRequest } from "@destiny/core/key-value/requests";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
-import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A service, and the commands of a long run. */
@@ -55,92 +54,6 @@ export const STORE: Workload = {
     ...times(32, (group) => transaction(...times(100, (index) => put(`k/${group}/${index}`)))),
     transaction({ type: "delete", keys: intervalOfPrefix(encodeUtf8("k/")), withPrevious: false }),
   ],
-};
-
-const v1 = defineService({
-  name: "notes",
-  collections: { notes: collection<number>() },
-  commands: {
-    fill({ notes }, count: number) {
-      for (let at = 0; at < count; at += 1) notes.set(`${at}`, at);
-    },
-  },
-});
-
-/** Converted entries are large, so that the conversion takes several steps. */
-const v2 = defineService({
-  name: "notes",
-  version: 2,
-  previous: v1,
-  collections: { notes: collection<[number, string]>().withIndexes({ value: ([value]) => value }) },
-  convertEach: { notes: (old) => [-old, "x".repeat(150_000)] },
-  commands: {
-    write: ({ notes }, [key, bytes]: [string, number]) => void notes.set(key, [bytes, "é".repeat(bytes)]),
-    stamp: ({ notes }, key: string, { now }) => void notes.set(key, [now, ""]),
-    lowest: ({ notes }) => [...notes.index("value").keys({ limit: 2 })],
-    later(_state, [at, count]: [number, number], { schedule }) {
-      for (let left = count; left > 0; left -= 1) schedule(at, "lowest");
-    },
-  },
-});
-
-/** A conversion, an index that is being built, and scheduled commands that wait for that index. */
-export const COLLECTIONS: Workload = {
-  create(featureLevel, continues) {
-    const before = v1.create();
-    const after = v2.create();
-    after.state.setFeatureLevel?.(featureLevel, undefined, true);
-    if (continues) return after;
-    before.state.setFeatureLevel?.(featureLevel);
-    before.apply(v1.command("fill", 60));
-    new Convertible(before, [v1, v2], featureLevel).prepare("2")();
-    after.state.load(pagesOf(before.state));
-    return after;
-  },
-  draw(random, clock) {
-    const key = `${random.below(80)}`;
-    switch (random.below(6)) {
-      case 0:
-        return v2.command("stamp", key);
-      case 1:
-        return v2.command("later", [clock + random.below(3_000), 1]);
-      case 2:
-        return v2.command("lowest");
-      default:
-        return v2.command("write", [key, random.below(300)]);
-    }
-  },
-  burst: (clock) => times(80, () => v2.command("later", [clock + 1_000, 15])),
-};
-
-const plain = defineService({
-  name: "plain",
-  initial: () => ({ count: 0, last: 0 }),
-  commands: {
-    add: (state) => ++state.count,
-    stamp(state, _, { now }) {
-      state.last = now;
-    },
-    later(_state, [at, count]: [number, number], { schedule }) {
-      for (let left = count; left > 0; left -= 1) schedule(at, "stamp");
-    },
-  },
-});
-
-/** A plain state, with more due commands than one round runs. */
-export const PLAIN: Workload = {
-  create(featureLevel, continues) {
-    const service = plain.create();
-    service.state.setFeatureLevel?.(featureLevel, undefined, continues);
-    return service;
-  },
-  draw(random, clock) {
-    if (random.chance(0.7)) return plain.command("add");
-    return random.chance(0.5)
-      ? plain.command("stamp")
-      : plain.command("later", [clock + random.below(9_000), 1]);
-  },
-  burst: (clock) => times(80, () => plain.command("later", [clock + 1_000, 15])),
 };
 
 const ordered = defineService({

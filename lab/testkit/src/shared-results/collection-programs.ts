@@ -28,11 +28,11 @@ const INDEXES = {
 };
 const rows = collection<Row>();
 
-/** The collections that every set of rules allows. */
-export const HASHED_COLLECTIONS: object = { bare: rows, indexed: rows.withIndexes(INDEXES) };
+/** Collections without sums. */
+export const SIMPLE_COLLECTIONS: object = { bare: rows, indexed: rows.withIndexes(INDEXES) };
 
-/** The collections of the rules "0.7". They can follow {@link HASHED_COLLECTIONS} in an upgrade. */
-export const ORDERED_COLLECTIONS: object = {
+/** Collections with sums and further indexes. They can follow {@link SIMPLE_COLLECTIONS} in an upgrade. */
+export const SUMMED_COLLECTIONS: object = {
   bare: rows,
   indexed: rows.withSums("amount").withIndexes({ ...INDEXES, byAmount: ({ amount }) => amount }),
   paired: rows

@@ -5,10 +5,10 @@ import { Convertible } from "@destiny/core/service/versions/convertible";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
-  HASHED_COLLECTIONS,
   LOOKUP,
   lookUp,
-  ORDERED_COLLECTIONS,
+  SIMPLE_COLLECTIONS,
+  SUMMED_COLLECTIONS,
   WRITE,
   type Write,
   write,
@@ -78,41 +78,37 @@ function compare(replica: ReadingReplica, all: readonly Call[], events: readonly
   }
 }
 
-test.each([
-  ["0.7", 80],
-  ["0.6", 8],
-])("a plain state under the rules %s gives no old result", async (rules, numRuns) => {
+test("a plain state gives no old result", async () => {
   const property = fc.property(
     container(3),
     queriesOf(READING),
     eventsOf(CHANGE),
     (state, queries, events) => {
-      const definition = { ...functionsOf(change, read), rules, initial: () => state };
+      const definition = { ...functionsOf(change, read), initial: () => state };
       compare(new ReadingReplica(defineService(definition as never).create()), queries, events);
     },
   );
-  await fc.assert(property, { numRuns });
+  await fc.assert(property, { numRuns: 80 });
 });
 
-function versionOf(rules: string, collections: object, more?: object): Free {
+function versionOf(collections: object, more?: object): Free {
   const functions = functionsOf(write, lookUp);
   const fill = (state: Free, writes: Write[]): void => write(state, writes, true);
   const commands = { ...functions.commands, fill };
-  return defineService({ ...functions, commands, rules, collections, ...more } as never);
+  return defineService({ ...functions, commands, collections, ...more } as never);
 }
 
-const HASHED = versionOf("0.6", HASHED_COLLECTIONS);
-const ORDERED = versionOf("0.7", ORDERED_COLLECTIONS);
+const SIMPLE = versionOf(SIMPLE_COLLECTIONS);
+const SUMMED = versionOf(SUMMED_COLLECTIONS);
 const following = (previous: Free, more?: object): Free =>
-  versionOf("0.7", ORDERED_COLLECTIONS, { version: "2", previous, fromPrevious: "unchanged", ...more });
+  versionOf(SUMMED_COLLECTIONS, { version: "2", previous, fromPrevious: "unchanged", ...more });
 const doubled = (row: Free): Free => ({ ...row, amount: 2 * row.amount });
 const CONVERTING = { convertEach: { bare: doubled, indexed: doubled } };
 
 test.each([
-  ["ordered collections", 35, ORDERED, undefined],
-  ["hashed collections", 8, HASHED, undefined],
-  ["collections that move and get an index and sums", 8, HASHED, following(HASHED)],
-  ["collections that are converted", 8, ORDERED, following(ORDERED, CONVERTING)],
+  ["collections", 35, SUMMED, undefined],
+  ["collections that get an index and sums", 8, SIMPLE, following(SIMPLE)],
+  ["collections that are converted", 8, SUMMED, following(SUMMED, CONVERTING)],
 ])("%s give no old result", async (_, numRuns, first, next) => {
   const filling = fc.array(WRITE, { maxLength: 12, size: "max" });
   const property = fc.property(filling, queriesOf(LOOKUP), eventsOf(WRITE), (writes, queries, events) => {

@@ -1,5 +1,6 @@
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { ClockAsk } from "@destiny/core/wire/peers/batch-reading";
 import { readingOf } from "@destiny/core/wire/peers/clock-reading";
 import { Forward } from "@destiny/core/wire/peers/forward";
 import { ExecProof } from "@destiny/core/wire/peers/messages";
@@ -92,10 +93,11 @@ describe("wrong clocks", () => {
   );
 
   test.each([
-    ["round", { featureLevel: 3 }],
-    ["batch", {}],
-  ])("the time of a %s does not go back when all clocks do", (_, parameters) => {
-    const cluster = start("destiny", { parameters });
+    ["round", true],
+    ["batch", false],
+  ])("the time of a %s does not go back when all clocks do", (_, needsRounds) => {
+    const cluster = start("destiny");
+    cluster.drop(({ message }) => needsRounds && message instanceof ClockAsk);
     const [first] = textsOf(readTime(cluster, 0).results);
     for (const self of [0, 1, 2]) cluster.world.setClockOffset(self, -HOUR_MILLIS);
     const second = cluster.addClient(0).submit(diaryCommands("now b"));
@@ -146,13 +148,13 @@ describe("wrong clocks", () => {
   });
 });
 
-describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) => {
+describe("jumps of all clocks", () => {
   const setAll = ({ world }: Cluster, offset: number): void => {
     for (const self of [0, 1, 2]) world.setClockOffset(self, offset);
   };
 
   test("a short jump ahead is ignored, and the status names it", () => {
-    const cluster = start("destiny", { parameters: { featureLevel } });
+    const cluster = start("destiny");
     readTime(cluster, 0);
     setAll(cluster, DAY_MILLIS);
     cluster.world.run(30 * SECOND);
@@ -164,7 +166,7 @@ describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) 
   });
 
   test("a jump that lasts is believed, and after its correction the status says that the agreed time is ahead", () => {
-    const cluster = start("destiny", { parameters: { featureLevel } });
+    const cluster = start("destiny");
     readTime(cluster, 0);
     setAll(cluster, DAY_MILLIS);
     cluster.world.run(62 * SECOND);
@@ -179,7 +181,7 @@ describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) 
     ["were down for a day reach the right time", DAY_MILLIS],
     ["start with clocks that are ahead for a moment keep the right time", 0],
   ])("replicas that %s", (_, lasting) => {
-    const cluster = start("destiny", { parameters: { featureLevel }, retryMicros: SECOND });
+    const cluster = start("destiny", { retryMicros: SECOND });
     const { world } = cluster;
     readTime(cluster, 0);
     for (const self of [0, 1, 2]) cluster.crash(self);
@@ -193,7 +195,7 @@ describe.each([3, 4])("jumps of all clocks at feature level %i", (featureLevel) 
   });
 
   test("a jump between the first readings after a start and the end of their round is ignored", () => {
-    const cluster = start("destiny", { parameters: { featureLevel }, retryMicros: SECOND });
+    const cluster = start("destiny", { retryMicros: SECOND });
     const { world } = cluster;
     readTime(cluster, 0);
     for (const self of [0, 1, 2]) cluster.crash(self);

@@ -39,10 +39,6 @@ test("a late call cannot join a batch that has its readings", () => {
   expect(new Stage().run(request("late", 1, diaryCommands("now bid")), ...timed(5_000, NOW))).toEqual([]);
 });
 
-test("level 5 ignores the readings of a batch", () => {
-  expect(new Stage({ featureLevel: 5 }).run(...timed(5_000, NOW))).toEqual([]);
-});
-
 test("a request that waits for a round takes no time from a batch, and those behind it need no further round", () => {
   const stage = new Stage();
   stage.run(NOW);

@@ -11,7 +11,7 @@ type Options = NonNullable<ConstructorParameters<typeof Stage>[1]>;
 let timestamp = 0;
 
 /** A replica's execution with a service whose command `run` executes the function that a test passes. */
-function start(featureLevel = 4, options: Options = {}) {
+function start(options: Options = {}) {
   let body: (context: CommandContext) => unknown;
   const rung: unknown[] = [];
   const service = defineService({
@@ -23,7 +23,7 @@ function start(featureLevel = 4, options: Options = {}) {
       silence: (_state, id: string, { cancel }) => void rung.push(cancel(id)),
     },
   }).create();
-  const stage = new Stage({ featureLevel }, { ...options, service });
+  const stage = new Stage({}, { ...options, service });
   const run = (next: typeof body, client = "ann") => {
     body = next;
     timestamp += 1;
@@ -104,7 +104,7 @@ test.each<[string, Options["epoch"]]>([
     schedule(1_000, "ring", "b"),
   ]);
   old.run(({ cancel }) => cancel(gone));
-  const { stage, run, rung } = start(4, { after: old.stage, ...(epoch && { epoch }) });
+  const { stage, run, rung } = start({ after: old.stage, ...(epoch && { epoch }) });
   const lost =
     epoch?.restoredAt === undefined ? [] : [old.run(({ schedule }) => schedule(1, "ring", "lost"))];
 
@@ -112,16 +112,6 @@ test.each<[string, Options["epoch"]]>([
   expect(run(({ cancel }) => [kept, gone, ...lost].filter(cancel))).toEqual([kept]);
   stage.agree(1_000);
   expect(rung).toEqual(["c"]);
-});
-
-test("at level 3 schedule returns nothing and cancel names the level; both work after the level is raised", () => {
-  const old = start(3);
-  expect(old.run(({ schedule }) => schedule(1_000, "ring", "a"))).toBeNull();
-  expect(old.run(({ cancel }) => cancel("scheduled-1"))).toContain("needs a cluster of feature level 4");
-  const { stage, run, rung } = start(4, { after: old.stage, epoch: { number: 1, slotsBefore: 9 } });
-  expect(run(({ schedule, cancel }) => cancel(schedule(1_000, "ring", "b")))).toBe(true);
-  stage.agree(1_000);
-  expect(rung).toEqual(["a"]);
 });
 
 test.each([undefined, 1, "1", "scheduled-", "scheduled-01", "scheduled-1\n"])(

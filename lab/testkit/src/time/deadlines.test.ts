@@ -3,6 +3,7 @@ import { Jobs } from "@destiny/core/effects/jobs";
 import { Port } from "@destiny/core/effects/port";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { ROOT } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import { START } from "@destiny/core/replica/base/order-position";
@@ -46,13 +47,13 @@ test.each([
   expect(stage.diary.lines).toEqual(["close", "bid"]);
 });
 
-test("a call needs no time at level 6, after the last scheduled command, and in the store", () => {
+test("a call needs no time after the last scheduled command, and in the store", () => {
   const ended = scheduled();
   const store = new Stage({}, { service: new KeyValue() });
   ended.agree(5_000);
   store.state.time.commands.add({ at: 5_000, caller: keyOf("a"), command: QUERY });
   const put = request("a", 1, [encodeOperation(OperationKind.Command, encodePut("a", QUERY))]);
-  for (const stage of [scheduled(undefined, { featureLevel: 6 }), ended, store]) {
+  for (const stage of [ended, store]) {
     expect(stage.state.time.isNeededBy([put])).toBe(false);
     expect(stage.execute(put)).toHaveLength(1);
   }
@@ -81,9 +82,13 @@ test("calls that have no room to wait are refused without running", () => {
 });
 
 test.each([
-  ["a restart", 7, {}],
-  ["a raise", 6, { epoch: { number: 1, slotsBefore: 1 } }],
-  ["a restore", 7, { epoch: { number: 1, slotsBefore: 1, restoredAt: 1_800_000_000_000 } }],
+  ["a restart", NEWEST_FEATURE_LEVEL, {}],
+  ["a raise", OLDEST_FEATURE_LEVEL, { epoch: { number: 1, slotsBefore: 1 } }],
+  [
+    "a restore",
+    NEWEST_FEATURE_LEVEL,
+    { epoch: { number: 1, slotsBefore: 1, restoredAt: 1_800_000_000_000 } },
+  ],
 ])("a deadline holds after %s", (_, featureLevel, options) => {
   const stage = new Stage({}, { after: scheduled(undefined, { featureLevel }), ...options });
   stage.run(BID);

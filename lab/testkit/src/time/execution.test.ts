@@ -49,14 +49,6 @@ describe("readings", () => {
     expect(stage.agree(6_000)).toEqual([["6000"]]);
     expect(stage.diary.names).toEqual(["due", "x", "y", "z"]);
   });
-
-  test("below level 3 a reading is a malformed command, and a service gets no invocation", () => {
-    const stage = new Stage({ featureLevel: 2 });
-    expect(stage.run(of("a", 1, "now x"), stage.reading("host 0", 1))).toEqual([
-      ["undefined"],
-      ["error: undefined"],
-    ]);
-  });
 });
 
 describe("deferred requests", () => {
@@ -95,12 +87,12 @@ describe("deferred requests", () => {
   });
 
   test("beyond the limit on bytes a command fails, and a checkpoint holds the waiting requests", () => {
-    const stage = new Stage({ featureLevel: 3 });
+    const stage = new Stage();
     const large = `now ${"x".repeat(500_000)}`;
     const fitting = Math.floor(TIME_LIMITS.deferredBytesMax / 500_200);
     for (let index = 0; index < fitting; index += 1) expect(stage.run(of(`c${index}`, 1, large))).toEqual([]);
     expect(stage.run(of("last", 1, large))).toEqual([[TOO_MANY]]);
-    expect(new Stage({ featureLevel: 3 }, { after: stage }).state.time.deferred.size).toBe(fitting);
+    expect(new Stage({}, { after: stage }).state.time.deferred.size).toBe(fitting);
   });
 });
 
@@ -133,24 +125,22 @@ describe("scheduled commands", () => {
   });
 });
 
-describe.each([3, 4])("at feature level %i", (featureLevel) => {
-  const isProtected = featureLevel === 4;
-
-  test("bursts of requests before the readings stop the time only at level 3, also across a restart", () => {
-    let stage = new Stage({ featureLevel, pipeline: 2 });
+describe("no client holds up the others", () => {
+  test("bursts of requests before the readings do not stop the time, also across a restart", () => {
+    let stage = new Stage({ pipeline: 2 });
     stage.run(of("a", 1, "at 1000 due"));
     let timestamp = 0;
     const burst = (): Request[] => Array.from({ length: 3 }, () => of("b", ++timestamp, "now x"));
     for (let second = 1; second <= 2; second += 1) {
       const readings = stage.readings(second * 1_000);
-      stage = new Stage({ featureLevel, pipeline: 2 }, { after: stage });
+      stage = new Stage({ pipeline: 2 }, { after: stage });
       stage.run(...burst(), ...readings);
     }
-    expect(stage.diary.names.includes("due")).toBe(isProtected);
+    expect(stage.diary.names).toContain("due");
   });
 
   test("a request behind a burst gets no time from readings that may be older than the request", () => {
-    const stage = new Stage({ featureLevel, pipeline: 1 });
+    const stage = new Stage({ pipeline: 1 });
     stage.run(of("a", 1, "at 1000 due"), of("b", 1, "now x"), of("b", 2, "now x"));
     const old = stage.readings(1_000);
     stage.run(of("a", 2, "now y"));
@@ -158,52 +148,47 @@ describe.each([3, 4])("at feature level %i", (featureLevel) => {
     expect(stage.agree(9_000)).toEqual([["9000"]]);
   });
 
-  test("large results before the readings stop the time only at level 3", () => {
-    const stage = new Stage({ featureLevel });
+  test("large results before the readings do not stop the time", () => {
+    const stage = new Stage();
     stage.run(of("a", 1, "at 1000 due"));
     const count = Math.ceil(LIMITS.entryResultsBytesMax / 250_000);
     const large = Array.from({ length: count }, (_, index) => of("b", index + 1, "bytes 250000"));
     stage.execute(...large, ...stage.readings(1_000));
-    expect(stage.diary.names.includes("due")).toBe(isProtected);
+    expect(stage.diary.names).toContain("due");
   });
 
-  test("one client can use up the room for deferred requests only at level 3", () => {
-    const stage = new Stage({ featureLevel, pipeline: 64 });
+  test("one client cannot use up the room for deferred requests", () => {
+    const stage = new Stage({ pipeline: 64 });
     const large = `now ${"x".repeat(500_000)}`;
     const fitting = Math.floor(TIME_LIMITS.deferredBytesMax / 500_200);
     for (let index = 1; index <= fitting; index += 1) expect(stage.run(of("a", index, large))).toEqual([]);
-    expect(stage.run(of("b", 1, large))).toEqual(isProtected ? [] : [[TOO_MANY]]);
+    expect(stage.run(of("b", 1, large))).toEqual([]);
     expect(stage.run(of("a", fitting + 1, large)).at(-1)).toEqual([TOO_MANY]);
   });
 
-  test("one client can use up the scheduled commands only at level 3, and its repeating command goes on", () => {
-    const stage = new Stage({ featureLevel });
+  test("one client cannot use up the scheduled commands, and its repeating command goes on", () => {
+    const stage = new Stage();
     const large = `at 9000 ${"x".repeat(65_536)}`;
     stage.run(of("a", 1, "again"));
     let timestamp = 1;
     let refusal = "";
     while (refusal === "") refusal = stage.run(of("a", ++timestamp, large))[0]?.[0] ?? "";
     expect(timestamp - 1).toBe(TIME_LIMITS.scheduledBytesMax / 65_536);
-    expect(refusal).toContain(
-      isProtected ? "this client has used up its share" : "all scheduled commands together",
-    );
-    expect(stage.run(of("b", 1, large, large, large))[0]?.[2] === "").toBe(isProtected);
+    expect(refusal).toContain("this client has used up its share");
+    expect(stage.run(of("b", 1, large, large, large))[0]?.[2]).toBe("");
     stage.agree(10);
     expect([stage.state.time.now, stage.failures]).toEqual([10, []]);
   });
+});
 
-  test("a restored cluster forgets a time that is ahead, and a new epoch keeps it", () => {
-    for (const restoredAt of [1_800_000_000_000, undefined]) {
-      const number = restoredAt === undefined ? 1 : 0;
-      const old = new Stage({ featureLevel: 3 });
-      old.run(of("a", 1, "now x"));
-      old.agree(90_000);
-      const stage = new Stage(
-        { featureLevel },
-        { after: old, epoch: { number, slotsBefore: 2, restoredAt } },
-      );
-      stage.run(of("a", 2, "now y"));
-      expect(stage.agree(5_000)).toEqual([[number === 0 ? "5000" : "90000"]]);
-    }
-  });
+test("a restored cluster forgets a time that is ahead, and a new epoch keeps it", () => {
+  for (const restoredAt of [1_800_000_000_000, undefined]) {
+    const number = restoredAt === undefined ? 1 : 0;
+    const old = new Stage();
+    old.run(of("a", 1, "now x"));
+    old.agree(90_000);
+    const stage = new Stage({}, { after: old, epoch: { number, slotsBefore: 2, restoredAt } });
+    stage.run(of("a", 2, "now y"));
+    expect(stage.agree(5_000)).toEqual([[number === 0 ? "5000" : "90000"]]);
+  }
 });

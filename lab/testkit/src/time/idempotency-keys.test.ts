@@ -14,8 +14,8 @@ const START = 1_000_000;
 let timestamp = 0;
 
 const digest = (key: number): Uint8Array => encodeUtf8(`${key}`.padEnd(16));
-const open = (options: ConstructorParameters<typeof Stage>[1] = {}, featureLevel = 5): Stage =>
-  new Stage({ featureLevel }, { service: new KeyValue(), ...options });
+const open = (options: ConstructorParameters<typeof Stage>[1] = {}): Stage =>
+  new Stage({}, { service: new KeyValue(), ...options });
 
 function keyed(key: number, fields: Partial<KeyedCommand> = {}): Uint8Array {
   const command = { key: digest(key), former: [], fingerprint: digest(0), body: encodePut("a", digest(0)) };
@@ -39,8 +39,8 @@ test("a keyed command executes without the agreed time, and its repeat names the
   expect(call(stage, keyed(1), "bob").first).toBeUndefined();
 });
 
-test("from level 6, a command that asks learns its slot, although its request ends in a later one", () => {
-  const stage = open({}, 6);
+test("a command that asks learns its slot, although its request ends in a later one", () => {
+  const stage = open();
   const asking = keyed(1, { asksPosition: true });
   const waiting = encodeOperation(OperationKind.Receipt, keyed(3));
   timestamp += 1;
@@ -55,13 +55,12 @@ test("from level 6, a command that asks learns its slot, although its request en
     undefined,
   ]);
   for (const repeat of [asking, keyed(1)]) expect(call(stage, repeat).first).toEqual({ seq: 1, entry: 0 });
-  for (const refused of [call(open(), asking), call(stage, encodeOperation(OperationKind.Receipt, asking))])
-    expect(refused).toEqual({ ok: false, code: OutcomeCode.Malformed });
+  const refused = call(stage, encodeOperation(OperationKind.Receipt, asking));
+  expect(refused).toEqual({ ok: false, code: OutcomeCode.Malformed });
 });
 
-test("a keyed command is malformed at level 4, when it is cut short, and beyond its limits", () => {
+test("a keyed command is malformed when it is cut short, and beyond its limits", () => {
   const malformed = { ok: false, code: OutcomeCode.Malformed };
-  expect(call(open({}, 4), keyed(1))).toEqual(malformed);
   const stage = open();
   const former = new Array(KEY_LIMITS.formerMax + 1).fill({ identity: keyOf("bob"), key: digest(1) });
   const cut = Array.from({ length: 43 }, (_, index) => keyed(1).subarray(0, index + 1));

@@ -145,7 +145,7 @@ test.each([
     lowerLimits({ smallQueueFromKeys: 100 });
     const putOff = store.apply(txn(put("new")));
     expect(countsOf(putOff)).toEqual([15, "deleting"]);
-    // A gateway of 0.4.0 repeats a request only for these bytes.
+    // These bytes are part of a reply, on which replicas of two versions must agree.
     expect(putOff).toEqual(encodeEtcdResult({ revision: 15, answer: { type: "indexing" } }));
 
     expect([store.step(), store.step()]).toEqual([true, false]);
@@ -176,8 +176,6 @@ test("a large deletion that is refused changes nothing", () => {
   lowerLimits({ keysMax: KEYS - 1, intervalsMax: 1 });
   expect(() => store.apply(txn(del("k/")))).toThrow(/may delete 1199 keys/);
   expect(() => store.apply(txn(put("a"), del("k/0"), del("k/10")))).toThrow(/in 1 ranges/);
-  store.featureLevel = 4;
-  expect(() => store.apply(txn(del("k/")))).toThrow(/may change 1000 keys/);
   expect([store.step(), store.dump()]).toEqual([false, before]);
 });
 
@@ -200,9 +198,9 @@ function send(stage: Stage, client: string, ...bodies: Uint8Array[]): Uint8Array
 const round = (stage: Stage, clock = NOW) => resultsOf(stage.execute(...stage.readings(clock)));
 
 /** Bob has the lease 1, and Ann has just deleted all keys. By default, a round runs one step. */
-function deletingStage(roundWork = 1, featureLevel = 5): Stage {
+function deletingStage(roundWork = 1): Stage {
   lowerLimits({ roundWork });
-  const stage = new Stage({ featureLevel, treeFrom: 0 }, { service: new KeyValue() });
+  const stage = new Stage({}, { service: new KeyValue() });
   send(stage, "bob", GRANT, ...writesOfKeys());
   while (stage.state.time.deferred.size > 0) round(stage);
   expect(send(stage, "ann", txn(del("k/"))).map(countsOf)).toEqual([[14, [KEYS]]]);
@@ -216,22 +214,18 @@ test("one round runs several steps, at fewer than 40 units of work for a key", (
 });
 
 test.each([
-  { level: 5, limits: {}, rounds: 2, counted: 2 },
-  { level: 6, limits: {}, rounds: 1, counted: 1 },
-  { level: 6, limits: { smallRoundWork: 1 }, rounds: 2, counted: 1 },
-  { level: 6, limits: { smallStateBytes: 1_000 }, rounds: 2, counted: 2 },
-])(
-  "at level $level with $limits, $counted of $rounds rounds bring a checkpoint nearer",
-  ({ level, limits, rounds, counted }) => {
-    lowerLimits(limits);
-    const stage = deletingStage(1, level);
-    const { executor, time, unfinished } = stage.state;
-    const firstRound = time.round;
-    const firstStep = executor.steps;
-    while (unfinished.isPending) round(stage);
-    expect([time.round - firstRound, executor.steps - firstStep]).toEqual([rounds, counted]);
-  },
-);
+  { limits: {}, rounds: 1, counted: 1 },
+  { limits: { smallRoundWork: 1 }, rounds: 2, counted: 1 },
+  { limits: { smallStateBytes: 1_000 }, rounds: 2, counted: 2 },
+])("with $limits, $counted of $rounds rounds bring a checkpoint nearer", ({ limits, rounds, counted }) => {
+  lowerLimits(limits);
+  const stage = deletingStage();
+  const { executor, time, unfinished } = stage.state;
+  const firstRound = time.round;
+  const firstStep = executor.steps;
+  while (unfinished.isPending) round(stage);
+  expect([time.round - firstRound, executor.steps - firstStep]).toEqual([rounds, counted]);
+});
 
 test("steps read only the values that the index lacks, and the history has all values", () => {
   const store = new StoreInMemory();
@@ -285,10 +279,7 @@ test.each([
   const steady = deletingStage();
   send(steady, "bob", txn(put(LAST), count("")), own());
   round(steady);
-  const next = new Stage(
-    { featureLevel: 5, treeFrom: 0 },
-    { service: new KeyValue(), after: steady, ...(epoch && { epoch }) },
-  );
+  const next = new Stage({}, { service: new KeyValue(), after: steady, ...(epoch && { epoch }) });
   const [written = NO_BYTES, read = NO_BYTES] = round(next);
   const { restoreMark, count: events } = next.state.events;
   expect(countsOf(written)).toEqual([restoreMark === 0 ? 15 : restoreMark + 2, [0, 1]]);

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
@@ -115,9 +116,9 @@ describe("in a cluster", () => {
   });
 
   test.each([DAY, -DAY])(
-    "at level 4 a lease ends in an idle cluster whose clocks have moved by %i ms while it was down",
+    "a lease ends in an idle cluster whose clocks have moved by %i ms while it was down",
     (offset) => {
-      const cluster = new Cluster({ parameters: { featureLevel: 4 } });
+      const cluster = new Cluster();
       cluster.grant(5_000);
       for (const self of [0, 1, 2]) cluster.crash(self);
       cluster.setClocks(offset);
@@ -194,8 +195,8 @@ describe("in a cluster", () => {
 
 describe("in the replicated state", () => {
   let timestamp = 0;
-  const storeOf = (featureLevel: number, options: ConstructorParameters<typeof Stage>[1] = {}): Stage =>
-    new Stage({ featureLevel }, { ...options, service: new KeyValue() });
+  const storeOf = (options: ConstructorParameters<typeof Stage>[1] = {}): Stage =>
+    new Stage({}, { ...options, service: new KeyValue() });
 
   function call(stage: Stage, body: StoreRequest, clock: number): ReturnType<typeof leaseIn> {
     timestamp += 1;
@@ -204,7 +205,7 @@ describe("in the replicated state", () => {
   }
 
   test.each([900, -900])("a faulty replica cannot move the elapsed time by %i ms in each round", (lie) => {
-    const stage = storeOf(4);
+    const stage = storeOf();
     const { lease } = present(call(stage, { type: "grant", ttlMillis: HOUR }, START), "a lease");
     for (let second = 1; second <= 20; second += 1) {
       timestamp += 1;
@@ -220,33 +221,27 @@ describe("in the replicated state", () => {
   });
 
   test("a faulty replica cannot hide a step, and its reading keeps its meaning across a restart", () => {
-    const before = storeOf(4);
+    const before = storeOf();
     const { lease } = present(call(before, { type: "grant", ttlMillis: HOUR }, START), "a lease");
     before.execute(request("b", 1, commandOf({ type: "timeToLive", lease })));
     const stepped = { elapsed: START + 2_000 };
     const readings = [before.reading("host 0", START + DAY, stepped), before.reading("host 1", START + DAY)];
     expect(before.execute(...readings)).toEqual([]);
-    const stage = storeOf(4, { after: before });
+    const stage = storeOf({ after: before });
     const [reply] = stage.execute(stage.reading("host 2", START + DAY, stepped));
     expect(leaseIn(reply)?.remainingMillis).toBe(HOUR - 2_000);
   });
 
-  test.each([
-    [4, HOUR - 600_000],
-    [5, HOUR - 10_000],
-  ])(
-    "at level %i a lease of an hour has %i ms left after ten minutes without a round, also after a restart",
-    (level, left) => {
-      const before = storeOf(level);
-      const { lease } = present(call(before, { type: "grant", ttlMillis: HOUR }, START), "a lease");
-      expect(call(before, { type: "timeToLive", lease }, START + 600_000)?.remainingMillis).toBe(left);
-      const later = call(storeOf(level, { after: before }), { type: "timeToLive", lease }, START + 611_000);
-      expect(later?.remainingMillis).toBe(left - (level === 5 ? 1_000 : 11_000));
-    },
-  );
+  test("ten minutes without a round take ten seconds of a lease of an hour, also after a restart", () => {
+    const before = storeOf();
+    const { lease } = present(call(before, { type: "grant", ttlMillis: HOUR }, START), "a lease");
+    expect(call(before, { type: "timeToLive", lease }, START + 600_000)?.remainingMillis).toBe(HOUR - 10_000);
+    const later = call(storeOf({ after: before }), { type: "timeToLive", lease }, START + 611_000);
+    expect(later?.remainingMillis).toBe(HOUR - 11_000);
+  });
 
   test("one replica's late clock extends no lease, and a primary that delays every round cannot keep a lease", () => {
-    const stage = storeOf(5);
+    const stage = storeOf();
     const { time } = stage.state;
     call(stage, { type: "grant", ttlMillis: 5_000 }, START);
     stage.execute(stage.reading("host 2", START + HOUR), ...stage.readings(START + 1_000));
@@ -258,15 +253,8 @@ describe("in the replicated state", () => {
     expect(time.scheduled).toBe(0);
   });
 
-  test("the idle time before a raise to level 5 is no outage", () => {
-    const old = storeOf(4);
-    const { lease } = present(call(old, { type: "grant", ttlMillis: HOUR }, START), "a lease");
-    const stage = storeOf(5, { after: old, epoch: { number: 1, slotsBefore: 2 } });
-    expect(call(stage, { type: "timeToLive", lease }, START + 9_000)?.remainingMillis).toBe(HOUR - 9_000);
-  });
-
   test("an identity renews a lease in each round while 2,100 of its leases expire", () => {
-    const stage = storeOf(5);
+    const stage = storeOf();
     const { time } = stage.state;
     const { lease } = present(call(stage, { type: "grant", ttlMillis: 2_000 }, START), "a lease");
     const grants = Array.from({ length: 100 }, () => commandOf({ type: "grant", ttlMillis: 1_000 })).flat();
@@ -281,41 +269,16 @@ describe("in the replicated state", () => {
     }
   });
 
-  test("at level 3 a reading with an elapsed time is a malformed command", () => {
-    const stage = storeOf(3);
-    expect(stage.run(stage.reading("host 0", START, { elapsed: 1 }))).toEqual([["error: undefined"]]);
-  });
-
-  test.each([
-    ["raised to level 4", 1],
-    ["restored", 0],
-  ])(
-    "the pending leases of a cluster of level 3 whose time is ahead end in time once it is %s",
-    (_, number) => {
-      const old = storeOf(3);
-      call(old, { type: "grant", ttlMillis: 1_000 }, START + DAY);
-      const { lease } = present(call(old, { type: "grant", ttlMillis: 3_000 }, START), "a lease");
-      expect(call(old, { type: "timeToLive", lease }, START + 9_000)?.remainingMillis).toBe(3_000);
-      old.execute(request("b", 1, commandOf({ type: "timeToLive", lease })));
-
-      let stage = storeOf(4, {
-        after: old,
-        epoch: { number, slotsBefore: 9, restoredAt: number === 0 ? 1_800_000_000_000 : undefined },
-      });
-      expect(stage.execute(...stage.readings(START + 10_000))).toHaveLength(1);
-      stage = storeOf(4, { after: stage });
-      stage.agree(START + 12_999);
-      expect(stage.state.time.scheduled).toBe(1);
-      stage.agree(START + 13_000);
-      expect(call(stage, { type: "timeToLive", lease }, START + 13_000)).toBeNull();
-    },
-  );
-
-  test("leases of a cluster with the right time keep their end when it is raised to level 4", () => {
-    const old = storeOf(3);
-    const { lease } = present(call(old, { type: "grant", ttlMillis: HOUR }, START), "a lease");
-    const stage = storeOf(4, { after: old, epoch: { number: 1, slotsBefore: 2 } });
-    expect(call(stage, { type: "timeToLive", lease }, START + 60_000)?.remainingMillis).toBe(HOUR - 60_000);
+  test("the pending leases of a cluster of level 3 whose time is ahead end in time once it is restored", () => {
+    // Its agreed time is a day after START. The leases 1 and 2 have 1 s and 3 s left, and a request waits for the time.
+    const saved = JSON.parse(readFileSync(new URL("leases-of-level-3.json", import.meta.url), "utf8"));
+    let stage = storeOf({ saved, epoch: { number: 0, slotsBefore: 9, restoredAt: 1_800_000_000_000 } });
+    expect(stage.execute(...stage.readings(START + 10_000))).toHaveLength(1);
+    stage = storeOf({ after: stage });
+    for (const millis of [11_000, 12_000, 12_999]) stage.agree(START + millis);
+    expect(stage.state.time.scheduled).toBe(1);
+    stage.agree(START + 13_000);
+    expect(call(stage, { type: "timeToLive", lease: 2 }, START + 13_000)).toBeNull();
   });
 });
 

@@ -26,7 +26,7 @@ function calls(timestamp: number, budget: ResultBudget | undefined, ...texts: st
 }
 
 /** `run` executes an entry, and returns "ok" or the code for each operation of each reply. */
-function open(featureLevel = 6, after?: Stage) {
+function open(after?: Stage) {
   const ran: string[] = [];
   const apply: Service["apply"] = (operation, invocation) => {
     const text = Buffer.from(operation).toString();
@@ -36,7 +36,7 @@ function open(featureLevel = 6, after?: Stage) {
     return new Uint8Array(text === "large" ? 600 : 1);
   };
   const service = { state: new PagedMap(), apply, query: apply };
-  const stage = new Stage({ featureLevel }, { service, ...(after && { after }) });
+  const stage = new Stage({}, { service, ...(after && { after }) });
   const run = (...requests: Request[]) =>
     stage
       .execute(...requests)
@@ -72,7 +72,7 @@ test.each([
 ])("after a %s last result and a restart, a request that follows gives %s", (last, expected) => {
   const { stage, run } = open();
   run(calls(1, FIRST, "large", last));
-  expect(open(6, stage).run(calls(2, FOLLOWS, "a"))).toEqual([[expected]]);
+  expect(open(stage).run(calls(2, FOLLOWS, "a"))).toEqual([[expected]]);
 });
 
 test("a request that follows is returned if the client has no record, as after an eviction", () => {
@@ -82,14 +82,10 @@ test("a request that follows is returned if the client has no record, as after a
 test("a budget counts the results of earlier turns, and returns the deferred requests that follow", () => {
   const before = open();
   expect(before.run(calls(1, FIRST, "large", "costly", "large", "a"), calls(2, FOLLOWS, "b"))).toEqual([]);
-  const { stage, run } = open(6, before.stage);
+  const { stage, run } = open(before.stage);
   expect(run(...stage.readings(1e12))).toEqual([["ok", "ok", "ok", Returned], [Returned]]);
 });
 
 test("no operation overtakes one that needs a request of its own", () => {
   expect(open().run(calls(1, FIRST, "a", "alone", "b"))).toEqual([["ok", Returned, Returned]]);
-});
-
-test("at level 5, a batch with a budget is a no-op, as it is for earlier versions", () => {
-  expect(open(5).run(calls(1, undefined, "a"), calls(2, FIRST, "b"))).toEqual([]);
 });

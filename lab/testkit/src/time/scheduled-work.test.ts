@@ -39,10 +39,10 @@ class Recorder implements Service {
 
 type Options = ConstructorParameters<typeof Stage>[1];
 
-function open(featureLevel = 8, options: Options = {}) {
+function open(options: Options = {}) {
   const service = new Recorder();
   const { ran } = service;
-  const stage = new Stage({ featureLevel }, { service, ...options });
+  const stage = new Stage({}, { service, ...options });
   let clock = LATE;
   const schedule = (name: string, call: Call, count = 1, timeOf = (_index: number) => DUE): void => {
     for (let index = 0; index < count; index += 1)
@@ -78,15 +78,6 @@ test.each([0, 1])("another account waits for one budget of reports that are %i m
   runUntil(() => stage.state.time.scheduled === 0);
   expect(countOf(ran, "report")).toBe(500);
   expect(stage.state.time.commands.isAnyBehind).toBe(false);
-});
-
-test("at level 7 a call waits for all reports, and a raise bounds those that were scheduled before", () => {
-  const kept = open(7);
-  const raised = open(7);
-  for (const { schedule } of [kept, raised]) schedule("flood", REPORT, 500);
-  expect(kept.waitOf("other")).toHaveLength(500);
-  const { waitOf } = open(8, { after: raised.stage, epoch: { number: 1, slotsBefore: 1 } });
-  expect(waitOf("other").length).toBeLessThan(REPORTS_MAX);
 });
 
 test("a flood postpones neither another account's command nor its own of another function", () => {
@@ -203,7 +194,7 @@ test("a replica that restarts in every round has the state of one that does not"
   }
   let { stage } = first;
   for (let round = 0; round < 60; round += 1) {
-    ({ stage } = open(8, { after: stage }));
+    ({ stage } = open({ after: stage }));
     for (const each of [stage, steady.stage]) each.agree(LATE + round);
     expect(stage.checkpoint().root).toBe(steady.stage.checkpoint().root);
   }
@@ -215,7 +206,7 @@ test("a queue stays behind through a restore", () => {
   before.schedule("flood", REPORT, 200);
   before.waitOf("other");
   const epoch = { number: 1, slotsBefore: 1, restoredAt: LATE };
-  const { stage, waitOf } = open(8, { after: before.stage, epoch });
+  const { stage, waitOf } = open({ after: before.stage, epoch });
   expect(waitOf("third")).toEqual([]);
   const left = stage.state.time.scheduled;
   expect(waitOf("flood")).toHaveLength(left);

@@ -49,6 +49,18 @@ export function timed(clock: number, ...requests: Request[]): Request[] {
   return [...requests, ...["host 0", "host 1"].map((host) => readingFor(requests, host, clock))];
 }
 
+/** The pages of a checkpoint, and the nodes of its tree from the id 1 on, all in Base64. */
+interface SavedState {
+  readonly pages: readonly string[];
+  readonly nodes: readonly string[];
+}
+
+function storeOf(nodes: SavedState["nodes"] = []): MemoryNodes {
+  const store = Object.assign(new MemoryNodes(), { end: nodes.length + 1 });
+  for (const [index, text] of nodes.entries()) store.write(index + 1, Buffer.from(text, "base64"));
+  return store;
+}
+
 interface StageOptions {
   readonly clientsMax?: number;
   /** The stage's diary if absent. */
@@ -58,6 +70,8 @@ interface StageOptions {
    * loaded as after a restart.
    */
   readonly after?: Stage;
+  /** A stored checkpoint, which takes the place of `after`. */
+  readonly saved?: SavedState;
   readonly epoch?: Pick<Epoch, "number" | "slotsBefore" | "restoredAt">;
   readonly overrides?: Partial<ExecutionStateOptions>;
 }
@@ -74,7 +88,7 @@ export class Stage {
   #timestamp = 0;
 
   constructor(parameters: Partial<Parameters> = {}, options: StageOptions = {}) {
-    const { clientsMax = 100_000, service = this.diary, after, epoch } = options;
+    const { clientsMax = 100_000, service = this.diary, after, saved, epoch } = options;
     this.options = {
       self: 0,
       replies: "plain",
@@ -92,12 +106,15 @@ export class Stage {
       ...options.overrides,
     };
     this.state = createExecutionState(this.options);
-    this.#nodes = after === undefined ? new HotNodes(digestOf, new MemoryNodes()) : after.#nodes;
+    this.#nodes = after === undefined ? new HotNodes(digestOf, storeOf(saved?.nodes)) : after.#nodes;
     this.#form = new TreeForm(this.#nodes, this.state);
-    if (after === undefined) return;
-    this.#seq = after.#seq;
-    this.#timestamp = after.#timestamp;
-    const restore = (): void => void this.#form.restore(after.checkpoint().pages);
+    if (after !== undefined) {
+      this.#seq = after.#seq;
+      this.#timestamp = after.#timestamp;
+    }
+    const pages = after?.checkpoint().pages ?? saved?.pages.map((text) => Buffer.from(text, "base64"));
+    if (pages === undefined) return;
+    const restore = (): void => void this.#form.restore(pages);
     if (epoch === undefined) restore();
     else this.state.enterEpoch(restore);
   }

@@ -151,14 +151,11 @@ test("a restarted replica replays the times of references, and a new O-primary g
   expect(sites.service(0).lines).toEqual(sites.service(2).lines);
 });
 
-test.each([
-  [6, ANSWERS_MAX],
-  [5, 0],
-])("at level %i a peer gets %i readings in a status period", (featureLevel, answers) => {
-  const sites = new Sites("destiny", { parameters: { featureLevel } });
+test("a peer gets a limited number of readings in a status period", () => {
+  const sites = new Sites("destiny");
   const content = new ClockAsk({ subject: keyOf("batch") });
   for (let count = 0; count < ANSWERS_MAX + 9; count += 1)
     sites.world.network.send({ from: 1, to: 2, instance: ROOT, content });
   sites.world.run(SECOND);
-  expect(sites.answers).toBe(answers);
+  expect(sites.answers).toBe(ANSWERS_MAX);
 });

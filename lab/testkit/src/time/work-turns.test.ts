@@ -39,9 +39,9 @@ const command = (body: Uint8Array | string) => encodeOperation(OperationKind.Com
 const numbered = (name: string, length: number) => Array.from({ length }, (_, at) => `${name}${at}`);
 const calls = (name: string, texts: string[], timestamp = 1) => request(name, timestamp, texts.map(command));
 
-function open(featureLevel = 5, after?: Stage) {
+function open(after?: Stage) {
   const service = new Costly();
-  return { ran: service.ran, stage: new Stage({ featureLevel }, { service, ...(after && { after }) }) };
+  return { ran: service.ran, stage: new Stage({}, { service, ...(after && { after }) }) };
 }
 
 /** Ends rounds until no request waits, and returns the results of the replies. */
@@ -64,10 +64,6 @@ test("a costly request continues in later rounds and keeps its order, while anot
   expect(ran.filter((text) => text !== "cheap")).toEqual([...numbered("a", 30), "last"]);
 });
 
-test("at level 4 a costly request runs to its end in its entry", () => {
-  expect(open(4).stage.execute(calls("a", numbered("a", 30)))[0]).toHaveLength(30);
-});
-
 test("sessions and entries give an identity no further turns", () => {
   const { stage, ran } = open();
   for (const session of numbered("", 10))
@@ -84,27 +80,21 @@ test("after a long operation its identity waits for several rounds, and others d
   expect(drain(stage)).toHaveLength(1);
 });
 
-test.each([
-  [7, 3],
-  [8, 1],
-])("at level %i, a hundred entries without a round run %i long operations", (level, count) => {
-  const { stage, ran } = open(level);
+test("a hundred entries without a round run one long operation", () => {
+  const { stage, ran } = open();
   stage.execute(calls("a", Array(9).fill("long")));
   for (let entry = 1; entry <= 100; entry += 1) stage.execute(calls("b", ["cheap"], entry));
-  expect(ran.filter((text) => text === "long")).toHaveLength(count);
+  expect(ran.filter((text) => text === "long")).toHaveLength(1);
 });
 
-test.each([
-  [7, 18],
-  [8, 10],
-])("at level %i, an identity that is alone runs %i long operations in 30 rounds", (level, count) => {
-  const { stage, ran } = open(level);
+test("an identity that is alone runs ten long operations in 30 rounds", () => {
+  const { stage, ran } = open();
   stage.execute(calls("a", Array(50).fill("long")));
   for (let round = 0; round < 40; round += 1) {
     if (round === 10) ran.length = 0;
     stage.execute(...stage.readings(NOW));
   }
-  expect(ran).toHaveLength(count);
+  expect(ran).toHaveLength(10);
 });
 
 test("the work of many identities is bounded together, and each gets a turn before any gets a second", () => {
@@ -119,32 +109,29 @@ test("the work of many identities is bounded together, and each gets a turn befo
 test("a replica that restarts between turns continues as one that does not", () => {
   const steady = open();
   steady.stage.execute(...["d", "a", "c", "b"].map((name) => calls(name, ["long", ...numbered(name, 9)])));
-  const restarted = open(5, steady.stage);
+  const restarted = open(steady.stage);
   steady.ran.length = 0;
   for (const { stage } of [steady, restarted]) expect(drain(stage)).toHaveLength(4);
   expect(restarted.ran).toEqual(steady.ran);
   expect(restarted.stage.checkpoint().root).toBe(steady.stage.checkpoint().root);
 });
 
-test.each([
-  [5, false],
-  [6, true],
-])("at level %i, a round repays a debt before its identity must wait: %s", (level, isEarly) => {
-  const { stage } = open(level);
+test("a round repays a debt before its identity must wait", () => {
+  const { stage } = open();
   const { rounds } = stage.state.executor;
   const { changes } = stage.state.time;
   stage.execute(calls("a", numbered("a", 3)));
-  expect([rounds.isAwaited, stage.state.time.changes > changes]).toEqual([isEarly, isEarly]);
+  expect([rounds.isAwaited, stage.state.time.changes > changes]).toEqual([true, true]);
   stage.execute(...stage.readings(NOW));
   expect(rounds.isAwaited).toBe(false);
-  expect(stage.execute(calls("a", numbered("a", 4), 2))).toHaveLength(isEarly ? 1 : 0);
+  expect(stage.execute(calls("a", numbered("a", 4), 2))).toHaveLength(1);
 });
 
 test("an identity that is alone gets the work of all, also after a restart, until another identity calls", () => {
-  const first = open(6).stage;
+  const first = open().stage;
   first.execute(calls("a", numbered("a", 200)));
   for (let round = 0; round < WORK_LIMITS.aloneRounds; round += 1) first.execute(...first.readings(NOW));
-  const { stage, ran } = open(6, first);
+  const { stage, ran } = open(first);
   stage.execute(...stage.readings(NOW));
   expect(ran).toHaveLength(12);
   expect(stage.execute(calls("b", ["cheap"]))).toHaveLength(1);
@@ -217,11 +204,8 @@ test("costly scheduled commands are spread over rounds", () => {
   }
 });
 
-test.each([
-  [4, { ok: true }],
-  [5, { ok: false, text: expect.stringMatching(/LIMIT_EXCEEDED: .* units of work/) }],
-])("at level %i, a transaction that compares 33 MB gives %o", (featureLevel, outcome) => {
-  const stage = new Stage({ featureLevel }, { service: new KeyValue() });
+test("a transaction that compares 33 MB exceeds the limit of work", () => {
+  const stage = new Stage({}, { service: new KeyValue() });
   const compare = Array(128).fill({ key: "k", target: "value", operator: "!=", operand: new Uint8Array(0) });
   const transaction = encodeRequest({
     type: "transaction",
@@ -233,7 +217,10 @@ test.each([
   const replies = stage.execute(
     request("a", 1, [encodePut("k", new Uint8Array(260_000)), transaction].map(command)),
   );
-  expect(replies.flat().map(decodeOutcome)[1]).toMatchObject(outcome);
+  expect(replies.flat().map(decodeOutcome)[1]).toMatchObject({
+    ok: false,
+    text: expect.stringMatching(/LIMIT_EXCEEDED: .* units of work/),
+  });
 });
 
 // Replicas of two versions must count alike. If one of these counts changes, the change needs a feature level.

@@ -40,13 +40,12 @@ test("an idempotency key follows the user to another key, and to no other user",
   expect(results[1]).toBe("acme/ann clerk");
 });
 
-test.each([
-  [7, { ok: false, code: OutcomeCode.Malformed }],
-  [6, { ok: true }],
-])("a user's id is no former identity from level 7 on: level %i", (featureLevel, outcome) => {
-  const stage = new UserStage(policyOf("list"), { featureLevel });
+test("a user's id is no former identity", () => {
+  const stage = new UserStage(policyOf("list"));
   const theft = stage.request("gateway", keyed({ identity: userIdOf("acme", "ann", digestOf), key }));
-  expect(stage.execute(...timed(START, theft)).map(decodeOutcome)).toMatchObject([outcome]);
+  expect(stage.execute(...timed(START, theft)).map(decodeOutcome)).toMatchObject([
+    { ok: false, code: OutcomeCode.Malformed },
+  ]);
 });
 
 test("the stamp of a receipt names the user, also for a failure", () => {

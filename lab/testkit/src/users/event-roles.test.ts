@@ -10,8 +10,8 @@ import { keyOf } from "../time/stage.ts";
 import { ANN, certify, PHONE, policyOf, RIVAL, START } from "./certificates.ts";
 import { UserStage } from "./user-stage.ts";
 
-function withEvents(featureLevel = 8) {
-  const users = new UserStage(policyOf("list"), { featureLevel }).with(ANN, RIVAL);
+function withEvents() {
+  const users = new UserStage(policyOf("list")).with(ANN, RIVAL);
   users.register(certify(PHONE, { roles: ["viewer"] }));
   const readers = [
     '{"role":"clerk"}',
@@ -56,10 +56,4 @@ test("a replica certifies no page with other roles, and a reader takes none for 
     expect(source().answer(question({ roles }))).toBe("later");
   const changes = [{ roles: ["clerk"] }, { key: keyOf(PHONE) }, { issuedAt: START - 1 }];
   expect(changes.map((each) => isQuestionFor(asked(ANN), question(each)))).toEqual([true, false, false]);
-});
-
-test("level 7 refuses a role with the text of version 0.7.0", () => {
-  expect(withEvents(7).results[0]).toMatch(
-    /readers\[0] must be a client's key or name, not a value of the type object$/,
-  );
 });

@@ -30,11 +30,6 @@ test("a request is skipped until its certificate or a newer one is registered", 
   expect(stage.run(request)).toEqual(["acme/ann guest"]);
 });
 
-test("at level 7, a batch with an expected caller is a no-op, as for the version that cannot decode it", () => {
-  const stage = new UserStage(policyOf("list"), { featureLevel: 7 }).with(ANN, BOB);
-  expect(stage.run(stage.request(BOB, "who"), call(as("ann")))).toEqual([]);
-});
-
 test("the expected caller is signed, and only a user's request has one", () => {
   const request = call(as("ann"));
   expect(decode(request)).toMatchObject({ expected: as("ann"), digest: request.digest });
@@ -69,18 +64,15 @@ test("a key reads without a slot only as the caller that it expects", () => {
   expect(verdicts(keyOf(BOB))).toEqual([false, false, false, true]);
 });
 
-test.each([7, 8])(
-  "a key that names no caller reads without a slot only if it is known: level %i",
-  (featureLevel) => {
-    const stage = new UserStage(policyOf("anyone"), { featureLevel }).with(ANN);
-    const readers = (of = stage) =>
-      [ANN, BOB, "stranger"].filter((name) => of.stage.state.users?.actsAs(keyOf(name), undefined));
-    expect(readers()).toEqual([ANN]);
-    stage.who(ANN, BOB, "stranger");
-    expect(readers()).toEqual([ANN, "stranger"]);
-    for (const hours of [1, 2]) stage.agree(START + hours * HOUR);
-    stage.enterEpoch({ type: "anyone", clientsMax: 16 });
-    expect(readers()).toEqual(["stranger"]);
-    expect(readers(new UserStage({ type: "anyone", clientsMax: 16 }, { featureLevel }))).toHaveLength(3);
-  },
-);
+test("a key that names no caller reads without a slot only if it is known", () => {
+  const stage = new UserStage(policyOf("anyone")).with(ANN);
+  const readers = (of = stage) =>
+    [ANN, BOB, "stranger"].filter((name) => of.stage.state.users?.actsAs(keyOf(name), undefined));
+  expect(readers()).toEqual([ANN]);
+  stage.who(ANN, BOB, "stranger");
+  expect(readers()).toEqual([ANN, "stranger"]);
+  for (const hours of [1, 2]) stage.agree(START + hours * HOUR);
+  stage.enterEpoch({ type: "anyone", clientsMax: 16 });
+  expect(readers()).toEqual(["stranger"]);
+  expect(readers(new UserStage({ type: "anyone", clientsMax: 16 }))).toHaveLength(3);
+});

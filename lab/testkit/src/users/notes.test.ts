@@ -38,7 +38,7 @@ test("reading sets no note, and a note is deleted after 31 days", () => {
   expect([ask(), stage.stage.state.keys.bytes]).toEqual(["", 0]);
 });
 
-test("a note needs level 8, a valid form, and room of its writer", () => {
+test("a note needs a valid form and room of its writer", () => {
   const codesOf = (stage: Stage, ...operations: Uint8Array[]) =>
     stage
       .execute(...timed(START, request("ada", 1, operations)))
@@ -46,7 +46,6 @@ test("a note needs level 8, a valid form, and room of its writer", () => {
       .map(decodeOutcome)
       .map((outcome) => outcome.ok || outcome.code);
   const { Malformed, KeysFull } = OutcomeCode;
-  expect(codesOf(new Stage({ featureLevel: 7 }), note("a"))).toEqual([Malformed]);
   const wrong = [note("a".repeat(KEY_LIMITS.noteBytesMax)), note("").subarray(0, -1), note("").fill(255, 20)];
   expect(codesOf(new Stage(), ...wrong)).toEqual([Malformed, Malformed, Malformed]);
   const small = new Stage({}, { overrides: { keyShareBytes: 1_000 } });

@@ -296,7 +296,7 @@ test("a replica counts requests, turns, reads and live queries for the users in 
     links: UNMEASURED_LINKS,
     replies: "proven",
     ordering: { name: "idle", messages: {}, create } as never,
-    parameters: defaultParameters(3, { featureLevel: 7, intakeBytesMax: 2 ** 22 }),
+    parameters: defaultParameters(3, { intakeBytesMax: 2 ** 22 }),
     clientPolicy: {
       type: "list",
       clients: new Set(),

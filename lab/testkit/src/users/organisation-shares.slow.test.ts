@@ -72,10 +72,7 @@ function open(parameters: Partial<Parameters> = {}, create: () => Service = () =
   const issuers = { keys, cluster: keyOf("cluster"), verify: () => true };
   const clientPolicy = { type: "anyone", clientsMax: 30, issuers } as const;
   const start = (after?: Stage) =>
-    new Stage(
-      { featureLevel: 7, ...parameters },
-      { service: create(), overrides: { clientPolicy }, ...(after && { after }) },
-    );
+    new Stage(parameters, { service: create(), overrides: { clientPolicy }, ...(after && { after }) });
   const stage = start();
   let twin = start();
   let timestamp = 0;

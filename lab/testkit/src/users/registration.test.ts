@@ -1,4 +1,3 @@
-import { decodeOutcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import type { Registration } from "@destiny/core/wire/clients/user-certificate";
 import { encodeUserOperation } from "@destiny/core/wire/clients/user-operations";
 import { USER_LIMITS, type UserRefusal } from "@destiny/core/wire/clients/user-refusal";
@@ -10,7 +9,6 @@ import { encode, lowerLimits, UserStage } from "./user-stage.ts";
 const VALID = certify(ANN);
 const ADMIN = certify(ANN, { roles: ["admin"] });
 const REGISTER = { type: "register", registration: VALID } as const;
-const MALFORMED = { ok: false, code: OutcomeCode.Malformed };
 
 test.each(["list", "anyone"] as const)("only a registered key acts for its user: %s", (type) => {
   const stage = new UserStage(policyOf(type)).with(ANN, RIVAL);
@@ -117,13 +115,6 @@ test("a cluster without issuers refuses every certificate", () => {
   expect(new UserStage({ type: "anyone", clientsMax: 9 }).register(VALID)).toBe("unknown-organisation");
 });
 
-test("level 6 knows no operation on users, and takes a user's session for a plain one", () => {
-  const stage = new UserStage(policyOf("anyone"), { featureLevel: 6 });
-  const results = stage.execute(...timed(START, stage.request("gateway", REGISTER, "now")));
-  expect(results.map(decodeOutcome)).toMatchObject([MALFORMED, { ok: true }]);
-  expect(stage.who(ANN)).toEqual(["no user"]);
-});
-
 test("strangers with timestamps far ahead lock no user out", () => {
   const stage = new UserStage(policyOf("anyone")).with(ANN, BOB);
   stage.who(ANN);
@@ -133,13 +124,11 @@ test("strangers with timestamps far ahead lock no user out", () => {
   expect(stage.stage.state.clients.latest(sessionOf(ANN))).toBeLessThan(ahead);
 });
 
-test("only a key's own organisation learns who holds it, from feature level 8", () => {
+test("only a key's own organisation learns who holds it", () => {
   const question = { type: "identify", key: keyOf(ANN) } as const;
   const stage = new UserStage().with(ANN, BOB, RIVAL);
   const answers = [ANN, BOB, RIVAL, "gateway"].map((asker) => stage.ask(asker, question));
   expect(answers).toEqual(["ok", "ok", "not-registered", "not-registered"]);
   stage.ask(ANN, { type: "signOut" });
   expect(stage.ask(BOB, question)).toBe("signed-out");
-  const older = new UserStage(undefined, { featureLevel: 7 }).with(ANN);
-  expect(older.execute(older.request(ANN, question)).map(decodeOutcome)).toEqual([MALFORMED]);
 });

@@ -10,14 +10,11 @@ function signOutUntilDeletion(stage: UserStage, name: string): void {
   stage.agree(stage.clock + 11 * MINUTE);
 }
 
-test.each([
-  [7, "ok"],
-  [8, "signed-out"],
-])("at level %i, the unseen certificate of a signed-out and deleted key gets %s", (featureLevel, answer) => {
-  const stage = new UserStage(policyOf("list"), { featureLevel });
+test("the unseen certificate of a signed-out and deleted key is refused", () => {
+  const stage = new UserStage(policyOf("list"));
   signOutUntilDeletion(stage, ANN);
   expect(stage.stage.state.users?.keys.size).toBe(0);
-  expect([ANN, PHONE].map((name) => stage.register(certify(name, LONG)))).toEqual([answer, "ok"]);
+  expect([ANN, PHONE].map((name) => stage.register(certify(name, LONG)))).toEqual(["signed-out", "ok"]);
 });
 
 test("a signed-out key does not return as another user", () => {

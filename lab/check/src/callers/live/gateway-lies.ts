@@ -48,7 +48,7 @@ export function lyingGateway(
   };
 }
 
-/** The read as it is between versions of which one has no pushes: the client gets or takes no offer. */
+/** The read without its offer of pushes, which a faulty replica or gateway can withhold. */
 export function withoutOffer(read: ClientRead): ClientRead {
   if (read.topic !== ReadTopic.Live) return read;
   return withAnswers(read, (real) => read.reply({ ...real, certificate: new Uint8Array(0) }));

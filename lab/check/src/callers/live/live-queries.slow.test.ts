@@ -221,7 +221,7 @@ test("updates continue after both replicas that give hints have restarted", asyn
   expect(results.map(({ value }) => value)).toEqual([0, 1]);
 });
 
-test("replicas that give no hints, as those of 0.5.0, are polled", async () => {
+test("replicas that refuse to give hints are polled", async () => {
   const { cluster, subscribe, pay, corrupt, run } = bank();
   for (const self of cluster.replicas) corrupt(self, (read) => void read.reply(ReadRefusal.Unsupported));
   const results = subscribe(7);

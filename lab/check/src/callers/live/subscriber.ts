@@ -13,7 +13,7 @@ const START_MILLIS_MAX = 3_000;
 /** The chance that a gateway lies about a push during the trouble. */
 const GATEWAY_LIE = 0.1;
 /** The chance that a run has a replica which offers no pushes. */
-const OLD_REPLICA = 0.25;
+const WITHHOLDER = 0.25;
 
 /** A query of a workload's service, and its model. */
 export interface ModelledQuery {
@@ -29,11 +29,11 @@ export interface JudgedQuery {
   stop(): void;
 }
 
-/** Connects two programs, a page behind a lying gateway, and a library that takes no pushes. */
+/** Connects two programs, a page behind a lying gateway, and a page whose gateway drops the offers of pushes. */
 export function connectSubscribers(stage: Stage, draw: () => readonly ModelledQuery[]): void {
   const { random, tally, cluster } = stage;
-  const oldReplica = random.chance(OLD_REPLICA) ? random.below(cluster.plan.n) : undefined;
-  if (oldReplica !== undefined) tally.add("runs with a replica without pushes");
+  const withholder = random.chance(WITHHOLDER) ? random.below(cluster.plan.n) : undefined;
+  if (withholder !== undefined) tally.add("runs with a replica without pushes");
   const gateway = lyingGateway(stage, () => {
     if (!stage.isTroubled || !random.chance(GATEWAY_LIE)) return undefined;
     tally.fault("lying gateway");
@@ -43,17 +43,24 @@ export function connectSubscribers(stage: Stage, draw: () => readonly ModelledQu
     const client = connectSubscriber(stage, draw(), passOn === withoutOffer);
     stage.intercept(client, (sent, replica) => {
       const read = passOn?.(sent) ?? sent;
-      return replica === oldReplica ? withoutOffer(read) : read;
+      return replica === withholder ? withoutOffer(read) : read;
     });
   }
 }
 
 /** Connects a program that subscribes to each query twice, at random moments. In the end all must be current. */
-export function connectSubscriber(stage: Stage, queries: readonly ModelledQuery[], isOld = false): Client {
+export function connectSubscriber(
+  stage: Stage,
+  queries: readonly ModelledQuery[],
+  lacksPushes = false,
+): Client {
   const subscriptions = new CountedSubscriptions(stage.connect());
   for (const query of [...queries, ...queries])
     stage.timing.after(stage.random.below(START_MILLIS_MAX), () => {
-      const { name, isCurrent } = judgeLiveQuery(stage, subscriptions, query, { end: stage.fail, isOld });
+      const { name, isCurrent } = judgeLiveQuery(stage, subscriptions, query, {
+        end: stage.fail,
+        lacksPushes,
+      });
       stage.told.mustBecomeCurrent(name, isCurrent);
     });
   return subscriptions.client;
@@ -67,7 +74,7 @@ export function judgeLiveQuery(
   { told, tally, fail }: Stage,
   subscriptions: CountedSubscriptions,
   { call, results }: ModelledQuery,
-  { end, isOld = false }: { end(error: unknown): void; readonly isOld?: boolean },
+  { end, lacksPushes = false }: { end(error: unknown): void; readonly lacksPushes?: boolean },
 ): JudgedQuery {
   const name = `the live query ${call.filter((each) => each !== null).join(" of ")}`;
   const { id } = subscriptions.client;
@@ -80,17 +87,21 @@ export function judgeLiveQuery(
     shown = text;
     if (userRefusalIn(outcome) !== undefined) return tally.add("live results: refused users");
     if (!outcome.ok) return fail(new Error(`${name} fails with the code ${outcome.code}`));
-    tally.add(`live results: ${originOf({ isOld, isFirst, isPushed })}`);
+    tally.add(`live results: ${originOf({ lacksPushes, isFirst, isPushed })}`);
     const versions = (): number[] => results(id).flatMap((each, version) => (each === text ? version : []));
-    tell({ text, versions, mayLag: !isFirst && !isOld });
+    tell({ text, versions, mayLag: !isFirst && !lacksPushes });
     tell = told.begin(name, order);
   };
   const stop = subscriptions.subscribe(call, next, end);
   return { name, stop, isCurrent: () => shown !== undefined && shown === results(id).at(-1) };
 }
 
-function originOf({ isOld, isFirst, isPushed }: Record<"isOld" | "isFirst" | "isPushed", boolean>): string {
-  if (isOld) return "of old clients";
+function originOf({
+  lacksPushes,
+  isFirst,
+  isPushed,
+}: Record<"lacksPushes" | "isFirst" | "isPushed", boolean>): string {
+  if (lacksPushes) return "without pushes";
   if (isFirst) return "first";
   return isPushed ? "pushed" : "read as a fallback";
 }

@@ -9,21 +9,21 @@ export class TablesModel {
   readonly #amounts = GROUPS.map(() => new Array<number>(ROWS).fill(1));
   readonly #seats = new Map<string, number>();
   readonly #totals = [this.#amounts.map(totalsOf)];
-  /** The first version that has the ordered service, and with it seats. */
-  #orderedFrom: number;
+  /** The first version that has the service's second version, and with it seats. */
+  #seatsFrom: number;
 
-  constructor(isOrdered: boolean) {
-    this.#orderedFrom = isOrdered ? 0 : Number.POSITIVE_INFINITY;
+  constructor(hasSeats: boolean) {
+    this.#seatsFrom = hasSeats ? 0 : Number.POSITIVE_INFINITY;
   }
 
   upgrade(): void {
-    this.#orderedFrom = Math.min(this.#orderedFrom, this.#totals.length);
+    this.#seatsFrom = Math.min(this.#seatsFrom, this.#totals.length);
     this.#totals.push(this.#amounts.map(totalsOf));
   }
 
   /** The service's own version as JSON, in each version. */
   serviceVersions(): string[] {
-    return this.#totals.map((_, version) => (version < this.#orderedFrom ? "1" : "2"));
+    return this.#totals.map((_, version) => (version < this.#seatsFrom ? "1" : "2"));
   }
 
   /** The totals of a group as JSON, in each version. */
@@ -40,7 +40,7 @@ export class TablesModel {
     }
     const seat = amount % SEATS;
     const isSeated =
-      this.#orderedFrom < this.#totals.length &&
+      this.#seatsFrom < this.#totals.length &&
       [...this.#seats].every(([other, taken]) => other === group || taken !== seat);
     if (isSeated) this.#seats.set(group, seat);
     const text = JSON.stringify([this.#amounts.flat().filter(Boolean).length, isSeated]);

@@ -5,7 +5,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 
 /** The last two have one order in UTF-16, and the other in UTF-8. */
 export const GROUPS: readonly string[] = ["a", "📦", "ｚ"];
-/** Each group begins with the rows below this number. All rows need more than one step to move. */
+/** Each group begins with the rows below this number. The sums of all rows need more than one step. */
 export const ROWS = 350;
 export const SEATS = 5;
 
@@ -75,10 +75,10 @@ const COMMON = {
   },
 };
 
-/** Stores its rows in the hashed tree, and has no seats. */
-export const HASHED: ServiceVersion = defineService({
+/** Has neither sums nor seats. */
+export const FIRST: ServiceVersion = defineService({
   ...COMMON,
-  rules: "0.6",
+  rules: "0.7",
   collections: { rows },
   commands: {
     run(state: State, batch: Batch) {
@@ -86,16 +86,16 @@ export const HASHED: ServiceVersion = defineService({
       return [state.rows.size, false];
     },
   },
-  queries: { totals: scannedTotals, isOrdered: () => false, version: () => 1 },
+  queries: { totals: scannedTotals, isBuilt: () => false, version: () => 1 },
 } as never);
 
 /** Gives the same totals. Each batch also asks for a seat for its group, which no other group may have. */
-export const ORDERED: ServiceVersion = defineService({
+export const SECOND: ServiceVersion = defineService({
   ...COMMON,
   rules: "0.7",
   collections: TABLES,
   version: "2",
-  previous: HASHED,
+  previous: FIRST,
   fromPrevious: "unchanged",
   commands: {
     run(state: State, batch: Batch) {
@@ -106,7 +106,7 @@ export const ORDERED: ServiceVersion = defineService({
   queries: {
     totals: (state: State, group: string) => storedTotals(state, group) ?? scannedTotals(state, group),
     version: () => 2,
-    isOrdered: (state: State) =>
+    isBuilt: (state: State) =>
       GROUPS.every((group) => `${storedTotals(state, group)}` === `${scannedTotals(state, group)}`),
   },
 } as never);

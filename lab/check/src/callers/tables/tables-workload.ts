@@ -11,35 +11,35 @@ import { connectSubscriber } from "../live/subscriber.ts";
 import type { Stage } from "../stage.ts";
 import type { Workload } from "../workload.ts";
 import { TablesModel } from "./model.ts";
-import { type Batch, GROUPS, HASHED, ORDERED, ROWS } from "./service.ts";
+import { type Batch, FIRST, GROUPS, ROWS, SECOND } from "./service.ts";
 
 const CONNECTIONS = 2;
 /** A long batch fills or empties several pages. */
 const BATCH_ROWS_MAX = [3, 3, 120];
 const KINDS = ["set", "set", "add", "delete"] as const;
 
-/** Ordered collections with counts, sums and a unique index, and programs that write, read and subscribe. */
+/** Collections with counts, sums and a unique index, and programs that write, read and subscribe. */
 export class TablesWorkload implements Workload {
   readonly hasBackgroundWork = true;
-  readonly #beginsOrdered: boolean;
+  readonly #beginsWithSecond: boolean;
   readonly #model: TablesModel;
   #lastAmount = 1;
 
   constructor({ tables }: Plan) {
-    this.#beginsOrdered = tables === "founded";
-    this.#model = new TablesModel(this.#beginsOrdered);
+    this.#beginsWithSecond = tables === "founded";
+    this.#model = new TablesModel(this.#beginsWithSecond);
   }
 
   createService({ isUpgraded, parameters }: PlayedEpoch): Service {
-    const service = (isUpgraded || this.#beginsOrdered ? ORDERED : HASHED).create();
+    const service = (isUpgraded || this.#beginsWithSecond ? SECOND : FIRST).create();
     tellLevels(service.state, parameters, { continues: isUpgraded });
     return service;
   }
 
   upgrade(service: Service | undefined, { parameters }: PlayedEpoch): void {
     if (service === undefined) this.#model.upgrade();
-    else if (!this.#beginsOrdered)
-      new Convertible(service, [HASHED, ORDERED], parameters.featureLevel).prepare(ORDERED.version)();
+    else if (!this.#beginsWithSecond)
+      new Convertible(service, [FIRST, SECOND], parameters.featureLevel).prepare(SECOND.version)();
   }
 
   onExecuted(operation: Uint8Array): void {
@@ -54,7 +54,7 @@ export class TablesWorkload implements Workload {
       const call = (): Promise<void> =>
         random.chance(0.7) ? this.#write(stage, connection) : this.#read(stage, connection);
       await stage.repeat(() => connection.burst(call));
-      await stage.repeat(() => isOrdered(connection));
+      await stage.repeat(() => isBuilt(connection));
     });
     const group = oneOf(GROUPS, random);
     connectSubscriber(stage, [
@@ -63,7 +63,7 @@ export class TablesWorkload implements Workload {
       { call: ["version", null], results: () => this.#model.serviceVersions() },
     ]);
     await Promise.all(runs);
-    stage.tally.add(this.#beginsOrdered ? "founded tables" : "moved tables");
+    stage.tally.add(this.#beginsWithSecond ? "founded tables" : "upgraded tables");
   }
 
   async #write({ told, random }: Stage, connection: Connection): Promise<void> {
@@ -98,7 +98,7 @@ export class TablesWorkload implements Workload {
 }
 
 /** Whether the background steps have ended, and the stored totals are those of the entries. */
-async function isOrdered(connection: Connection): Promise<boolean> {
-  const asked = connection.execute(OperationKind.Query, encodeJson(["isOrdered"]));
+async function isBuilt(connection: Connection): Promise<boolean> {
+  const asked = connection.execute(OperationKind.Query, encodeJson(["isBuilt"]));
   return (await connection.isAnswered(asked.then(() => undefined))) && decodeJson(await asked) === true;
 }

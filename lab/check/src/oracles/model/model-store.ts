@@ -1,4 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import { decodeEtcdRequest, type EtcdRequest, isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { type EtcdResult, encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
 import { decodeRequest, type StoreRequest, type TransactionRequest } from "@destiny/core/key-value/requests";
@@ -18,12 +19,8 @@ export const MALFORMED: Uint8Array = Uint8Array.of(1, 2);
 /** The outcome of a refusal by the service. The checker's clusters do not explain failures. */
 export const REFUSED: Uint8Array = Uint8Array.of(1, 1);
 
-/** A check that cannot be cancelled runs at most this long after the grant, and then each time the age has doubled. */
-const FIRST_CHECK_MILLIS = 10_000;
-
 interface ModelLease {
   readonly owner: Digest;
-  readonly grantedAt: number;
   readonly ttlMillis: number;
   expiresAt: number;
 }
@@ -52,11 +49,9 @@ export class ModelStore {
     "expired leases": 0,
     "scheduled commands run": 0,
   };
-  /** Whether a check that is scheduled now ends with its lease. False at feature level 4. */
-  cancelsChecks = true;
   readonly #leases = new Map<number, ModelLease>();
   /** The scheduled commands in the order in which they run: one for each lease. */
-  #schedule: { readonly at: number; readonly lease: number; readonly isCancellable: boolean }[] = [];
+  #schedule: { readonly at: number; readonly lease: number }[] = [];
   #granted = 0;
   #isIndexed = false;
   #history: ModelHistory | null = null;
@@ -98,10 +93,9 @@ export class ModelStore {
   runScheduled(now: number): void {
     while (this.due <= now) {
       const id = this.#schedule.shift()?.lease ?? 0;
-      const lease = this.#leases.get(id);
+      const lease = present(this.#leases.get(id), "the lease of a scheduled check");
       this.counts["scheduled commands run"] += 1;
-      if (lease === undefined) continue;
-      if (now < lease.expiresAt) this.#plan(id, lease, now);
+      if (now < lease.expiresAt) this.#plan(id, lease);
       else {
         this.#remove(id);
         this.counts["expired leases"] += 1;
@@ -167,29 +161,23 @@ export class ModelStore {
   }
 
   #grant(ttlMillis: number, owner: Digest, now: number): StoreResult {
-    const lease = { owner, ttlMillis, grantedAt: now, expiresAt: now + ttlMillis };
+    const lease = { owner, ttlMillis, expiresAt: now + ttlMillis };
     this.#keepRevisions();
     this.#granted += 1;
     this.#leases.set(this.#granted, lease);
-    this.#plan(this.#granted, lease, now);
+    this.#plan(this.#granted, lease);
     return leaseResult(this.#granted, lease, now);
   }
 
-  #plan(id: number, { grantedAt, expiresAt }: ModelLease, now: number): void {
-    const isCancellable = this.cancelsChecks;
-    const early = now + Math.max(FIRST_CHECK_MILLIS, now - grantedAt);
-    this.#schedule.push({
-      at: isCancellable ? expiresAt : Math.min(expiresAt, early),
-      lease: id,
-      isCancellable,
-    });
+  #plan(id: number, { expiresAt }: ModelLease): void {
+    this.#schedule.push({ at: expiresAt, lease: id });
     this.#schedule.sort((a, b) => a.at - b.at);
   }
 
   /** Removes a lease with its keys, and returns their number. */
   #remove(id: number): number {
     this.#leases.delete(id);
-    this.#schedule = this.#schedule.filter(({ lease, isCancellable }) => lease !== id || !isCancellable);
+    this.#schedule = this.#schedule.filter(({ lease }) => lease !== id);
     return this.#change((keys) => keysOf(keys, id).filter((key) => keys.delete(key)).length);
   }
 

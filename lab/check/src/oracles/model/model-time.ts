@@ -21,10 +21,7 @@ interface Reading {
 }
 
 /** The authentic readings that name this epoch and the other requests of their batch, which must end with a reading. */
-function readingsFor(
-  requests: readonly Request[],
-  epoch: number | undefined,
-): (Reading & { host: Digest })[] {
+function readingsFor(requests: readonly Request[], epoch: number): (Reading & { host: Digest })[] {
   const readings = requests.filter(isBatchReading);
   if (readings.at(-1) !== requests.at(-1)) return [];
   const others = requests.filter((each) => !readings.includes(each));
@@ -54,12 +51,10 @@ interface Waiting extends ModelRun {
 export interface ModelTimeOptions {
   /** By replica; empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];
-  /** The epoch that readings for batches must name; absent below feature level 6. */
-  readonly batchEpoch?: number | undefined;
+  /** The epoch that readings for batches must name. */
+  readonly batchEpoch: number;
   /** Whether replicas also run rounds for work that the model does not know. */
   readonly hasOtherRounds?: boolean | undefined;
-  /** Whether leases are as at feature level 4: outages count against them, and no check is cancelled. */
-  readonly hasEarlyLeases?: boolean | undefined;
   /** f + 1. */
   readonly readingsNeeded: number;
   /** How many requests of one client may wait; any number if absent. */
@@ -67,8 +62,8 @@ export interface ModelTimeOptions {
 }
 
 /**
- * When each operation runs and which time it sees, restated from docs/adr/agreed-time.md for feature
- * level 4 and the newest levels. Of the limits on what may wait, plans reach only `pipeline`.
+ * When each operation runs and which time it sees, restated from docs/adr/agreed-time.md.
+ * Of the limits on what may wait, plans reach only `pipeline`.
  */
 export class ModelTime {
   readonly counts: Record<
@@ -120,7 +115,6 @@ export class ModelTime {
   constructor(store: ModelStore, options: ModelTimeOptions) {
     this.#store = store;
     this.#requests = new ModelRequests(store);
-    store.cancelsChecks = options.hasEarlyLeases !== true;
     this.#options = options;
   }
 
@@ -139,10 +133,7 @@ export class ModelTime {
    * round begins.
    */
   enterEpoch(options: ModelTimeOptions): void {
-    // Level 4 has no rounds at intervals, so the first round after it is never late.
-    if (this.#options.hasEarlyLeases === true) this.#notLateBefore = Number.POSITIVE_INFINITY;
     this.#options = options;
-    this.#store.cancelsChecks = options.hasEarlyLeases !== true;
     this.#isRoundNew = false;
     if (this.#timestamps.size > 0) this.#beginRound();
     this.#timestamps.clear();
@@ -316,7 +307,7 @@ export class ModelTime {
   }
 
   #expectedRound(): number {
-    if (this.#store.scheduled === 0 || this.#options.hasEarlyLeases === true) return Number.POSITIVE_INFINITY;
+    if (this.#store.scheduled === 0) return Number.POSITIVE_INFINITY;
     const eighth = Math.floor((this.#store.due - this.#intervalStart) / 8);
     return this.#intervalStart + Math.max(1_000, Math.min(eighth, 10_000));
   }

@@ -56,7 +56,7 @@ export interface SequentialModelOptions {
   readonly clientsMax?: number | undefined;
   /** No request is a reading of a clock if absent. */
   readonly time?: ModelTimeOptions;
-  /** Absent in a cluster without limits on work. */
+  /** Absent if the plan has no applications. */
   readonly work?: ObservedWork | undefined;
   /** Absent in a cluster that accepts no changes. */
   readonly epoch?: ModelEpoch | undefined;
@@ -78,7 +78,7 @@ export class SequentialModel implements Observer {
   readonly #answers: Map<string, ModelAnswer> = new Map();
 
   constructor(options: SequentialModelOptions) {
-    const { previous, time = { hostKeys: [], readingsNeeded: 1 } } = options;
+    const { previous, time = { hostKeys: [], readingsNeeded: 1, batchEpoch: 0 } } = options;
     this.#options = options;
     this.store = previous?.store ?? new ModelStore(options.played);
     this.time = previous?.time ?? new ModelTime(this.store, time);

@@ -27,8 +27,6 @@ export interface MemoryOptions {
     "intakeBytesMax" | "clientsMax" | "orderWindow" | "disseminationWindow"
   >;
   readonly ordering: Pick<OrderingProtocol, "windowsMax">;
-  /** Whether the feature level bounds the checkpoints that are not stable. */
-  readonly boundsCheckpoints: boolean;
   readonly holdings: (replica: ReplicaId) => Holdings;
 }
 
@@ -89,9 +87,8 @@ export class Memory implements Observer {
   }
 
   #checkStates(replica: ReplicaId, states: number): void {
-    const { boundsCheckpoints, faulty } = this.#options;
     demand(
-      states <= STATES_MAX || !boundsCheckpoints || faulty.has(replica),
+      states <= STATES_MAX || this.#options.faulty.has(replica),
       "S14 bounded memory",
       () => `replica ${replica} holds ${states} states on its disk, above ${STATES_MAX}`,
     );

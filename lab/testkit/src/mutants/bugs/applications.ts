@@ -31,14 +31,6 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
       "the model follows a request of 4,096 commands",
     ],
   },
-  "applications-level-4-cancels": {
-    title: "cancels the check of a revoked lease at feature level 4, where released versions run it",
-    source: STORE,
-    file: RUN_REQUEST,
-    find: "const canCancel = ",
-    replace: "const canCancel = true || ",
-    test: ["lab/check/src/campaign/applications.slow.test.ts", "checks of a revoked lease"],
-  },
   "applications-time-stale": {
     title: "gives a request the last agreed time, however old, instead of beginning a round",
     source: TIME,

@@ -3,8 +3,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const test = [
   "lab/testkit/src/collections/collections-campaign.slow.test.ts",
-  // One of the 60 runs, which together take minutes.
-  `level ${NEWEST_FEATURE_LEVEL}, rules`,
+  `level ${NEWEST_FEATURE_LEVEL}, seed`,
 ] as const;
 const QUOTA = {
   source: "docs/adr/quota.md",

@@ -29,7 +29,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: `${TRANSFER}/snapshots.ts`,
     find: "seqs.filter((seq) => seq > stable)",
     replace: "seqs.filter((seq) => seq > stable).slice(-4)",
-    test: [UNSTABLE_TEST, "after a late proof, at level 8"],
+    test: [UNSTABLE_TEST, "after a late proof, unbounded: true"],
   },
   "unstable-states-unbounded": {
     title: "executes on, however many checkpoints are not stable",
@@ -38,14 +38,6 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "checkpointer.awaitsAnchor()",
     replace: "false",
     test: [UNSTABLE_TEST, "that gets no proofs"],
-  },
-  "unstable-states-bound-early": {
-    title: "waits for a stable checkpoint at a feature level at which peers of an earlier version do not",
-    source: "dqbft.md 5",
-    file: "packages/core/src/kernel/rules.ts",
-    find: "boundedCheckpoints: 9",
-    replace: "boundedCheckpoints: 8",
-    test: [UNSTABLE_TEST, "after a late proof, at level 8"],
   },
   "unstable-states-anchor-unasked": {
     title: "waits for the next status although it knows that a later checkpoint is stable",
