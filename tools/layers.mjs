@@ -177,6 +177,7 @@ export const runtimeSubfolders = {
 
 /** The operator's folders. */
 export const operatorFolderMayImport = inOrder([
+  "bridge",
   "init",
   "changes",
   "signers",
@@ -188,6 +189,7 @@ export const operatorFolderMayImport = inOrder([
   "founding",
   "local",
   "editing",
+  "migrate",
 ]);
 
 /** The only files that may import a folder `released`. One entry for a whole package would join its layers in a circle. */

@@ -20,6 +20,7 @@ const PATH_WORDS = /\b(files?|folders?|module|export|source)\b/;
 const ONLY_READ = new Set([
   ...["--program", "--protocol", "--with", "--from", "--cluster", "--genesis", "--cards"],
   ...["--clients", "--access", "--signer", "--evidence", "--policy", "--certificates"],
+  ...["--bridge", "--bridge-node", "--next"],
   ...["--key", "--client-key", "--former-key", "--sealing-key", "--certificate", "--token-file"],
   ...["--cert-file", "--key-file", "--trusted-ca-file", "--etcd-cafile", "--etcd-certfile", "--etcd-keyfile"],
 ]);

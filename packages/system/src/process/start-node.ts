@@ -40,7 +40,8 @@ export function forkNode(entry: URL | string, args: readonly string[], options: 
   return fork(entry, args, withoutPreloads(options));
 }
 
-function withoutPreloads<Options extends Pick<SpawnOptions, "env">>(options: Options): Options {
+/** The options of a child process, for one that another program of Node runs. */
+export function withoutPreloads<Options extends Pick<SpawnOptions, "env">>(options: Options): Options {
   const { NODE_OPTIONS, ...env } = options.env ?? process.env;
   const others = parseNodeOptions(NODE_OPTIONS).filter(({ isPreload }) => !isPreload);
   if (others.length > 0) env["NODE_OPTIONS"] = others.map(({ text }) => text).join(" ");
