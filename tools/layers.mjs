@@ -200,13 +200,7 @@ export const releasedSeams = {
     "replica/checkpoints/state-forms",
   ],
   signer: ["journal/journal-record", "journal/journal-scan"],
-  client: ["reads/unanimous/bundle-sender", "session/requests/request-signer", "session/sending/submissions"],
-  gateway: [
-    "etcd/range-pages",
-    "etcd/watch/change-reader",
-    "idempotency/idempotency-keys",
-    "relay/relay-links",
-  ],
+  client: ["session/requests/request-signer", "session/sending/submissions"],
   runtime: [
     "rule-sets/placement",
     "instrumentation/instrument",
@@ -215,8 +209,8 @@ export const releasedSeams = {
     "realm/inside/patterns/last-match",
   ],
   node: ["process/facts/ask-facts", "store/open-log", "transport/clients/client-port"],
-  destiny: ["browser/connect", "testing/earlier-rules"],
-  cli: ["commands/.*gateway", "install/choose-code"],
+  destiny: ["testing/earlier-rules"],
+  cli: ["install/choose-code"],
   testkit: ["state/model-state"],
 };
 

@@ -453,7 +453,7 @@ async function serveSource(lease: bigint): Promise<string[]> {
   writeFileSync(caFile, issuer.cert);
   writeFileSync(certFile, cert + key);
   const tls = new GatewayTls({ certFile, keyFile: certFile }, { info: vi.fn(), warn: vi.fn() });
-  const bed = await GatewayBed.open(new StoreInMemory(), { featureLevel: 5 });
+  const bed = await GatewayBed.open(new StoreInMemory());
   const options = { listen: { host: "127.0.0.1", port: 0 }, token: new BearerToken(TOKEN), callsMax: 16 };
   const server = await openEtcdServer({ ...bed.context, ...options, tls, unexpected: () => undefined });
   onTestFinished(async () => void (await Promise.all([server.close(), bed.close()])));

@@ -142,17 +142,13 @@ test("idempotency keys hold across a raise to level 5 and with --former-key, and
 });
 
 test("a wrong flag or file ends the gateway with status 2 and the cause", { timeout }, async () => {
-  const { directory, flags, open } = await started({ parameters: { featureLevel: 4 } });
+  const { directory, flags, open } = await started();
   const file = join(directory, "genesis.json");
-  const locked = join(directory, "locked");
-  const taken = new URL((await open("--idempotency-file", locked)).url).host;
+  const taken = new URL((await open()).url).host;
   const cases = [
     ["--listen", "7080", "HOST:PORT"],
     ["--listen", taken, "change --listen"],
     ["--token-file", file, "tokens, and may have 64"],
-    ["--idempotency-file", file, "no file of idempotency keys"],
-    ["--idempotency-file", directory, "no regular file"],
-    ["--idempotency-file", locked, "another gateway uses"],
     ["--former-key", "missing.key", "missing.key"],
     ["--program", "missing.ts", "is missing"],
     ["--coordinator", "3", "no replica 3"],

@@ -121,10 +121,7 @@ export class ReadRefusedError extends Error {
 }
 
 const READ_REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
-  [
-    ReadRefusal.Unsupported,
-    "this cluster serves no such reads: they need a cluster with proven replies that version 0.3.0 or later has created",
-  ],
+  [ReadRefusal.Unsupported, "this cluster serves no such reads: they need a cluster with proven replies"],
   [
     ReadRefusal.Forbidden,
     "this client's key may not read this: the cluster does not admit the key, or grants it no right to this data",
@@ -184,6 +181,6 @@ const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
 
 /**
  * The reason of a link whose replica does not admit the client. Clients recognise the refusal by this text,
- * also those of earlier versions, because a gateway's relay passes on only the text.
+ * because a gateway's relay passes on only the text.
  */
 export const UNLISTED_REASON = "this client may not submit: its key is not in the genesis";

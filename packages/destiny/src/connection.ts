@@ -146,7 +146,7 @@ export class Connection extends Store implements Sealing {
 
   /**
    * The service's queries, each giving `{ value, cursor }`. The events after the cursor are exactly those of the
-   * commands that the query has not seen. Needs feature level 6.
+   * commands that the query has not seen.
    */
   withCursor<Commands, Queries, Events, State>(
     service: DefinedService<Commands, Queries, Events, State>,

@@ -65,7 +65,7 @@ export type ErrorCode =
   | "BAD_ARGUMENT"
   /** The idempotency key was used for another call, which keeps its outcome. This call has not executed. */
   | "IDEMPOTENCY_KEY_REUSED"
-  /** Another process uses the same key, in a cluster below feature level 5. */
+  /** Later requests of this connection have executed, perhaps this one too, and its reply is not kept. */
   | "KEY_IN_USE"
   /**
    * Too many calls are waiting for this one to be served in time. It has not executed: repeat it after

@@ -1,5 +1,4 @@
 import { saltOf } from "@destiny/client/idempotency-key";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
@@ -10,7 +9,6 @@ import { Connection } from "./connection.ts";
 import { KeyedCalls, type KeyedSettings } from "./keyed-calls.ts";
 
 const seed = new Uint8Array(32);
-const rules = () => rulesOf({ featureLevel: 6 });
 const once = { idempotencyKey: "k" };
 
 /** A connection to a replica's execution of the store. */
@@ -27,7 +25,7 @@ function open(settings: Partial<KeyedSettings> = {}) {
   const reply = { client: "", timestamp: 0, seq: 0, entry: 0, proof: null };
   const { execute } = new KeyedCalls(
     async ({ bytes }) => ({ reply: { ...reply, outcomes: [run(bytes)] }, position: 0 }),
-    { salt: saltOf(seed), rules, timeoutMillis: 30_000, ageMillis: undefined, isOrdered: true, ...settings },
+    { salt: saltOf(seed), timeoutMillis: 30_000, ageMillis: undefined, isOrdered: true, ...settings },
   );
   const pass = (millis: number): void => {
     for (const step of [1_000, 1_000, millis]) {
@@ -65,7 +63,7 @@ test("each write of the store executes once, and reads ignore the key", async ()
 test("HTTP and the library get each other's outcomes of the store", async () => {
   const { db, service, run } = open();
   const owner = { identity: "", salt: saltOf(seed), journal: "unused.idempotency" };
-  const idempotency = { owner, cluster: "c", rules, warn: expect.unreachable };
+  const idempotency = { owner, warn: expect.unreachable };
   const bed = await GatewayBed.open({ service, events: [], execute: run }, { idempotency });
   onTestFinished(() => bed.close());
   await db.put("a", "1", once);
@@ -106,7 +104,6 @@ test("a full share refuses new keys until retryAfterMillis, and answers repeats"
 test.each([
   ...["", "é", "a\n", "k".repeat(256), 7, null].map((key) => [key, "BAD_ARGUMENT", {}] as const),
   ["k", "BAD_CONFIGURATION", { salt: undefined }] as const,
-  ["k", "UNSUPPORTED", { rules: () => rulesOf({ featureLevel: 4 }) }] as const,
 ])("the key %j gets %s, and nothing executes", async (key, code, settings) => {
   const { db } = open(settings);
   await expect(db.put("a", "1", { idempotencyKey: key as string })).rejects.toMatchObject({ code });

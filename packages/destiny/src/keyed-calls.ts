@@ -7,7 +7,6 @@ import {
   parseIdempotencyKey,
 } from "@destiny/client/idempotency-key";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
-import type { Rules } from "@destiny/core/kernel/rules";
 import {
   encodeKeyedCommand,
   LIBRARY_FINGERPRINT,
@@ -23,8 +22,6 @@ const VALID_MILLIS_MAX = 86_400_000;
 const BAD_KEY = `idempotencyKey must be a text of 1 to ${KEY_LENGTH_MAX} printable ASCII characters, such as a UUID. Nothing was sent`;
 const NEEDS_KEY =
   "an idempotency key belongs to the client's key, and this connection has drawn one that a restart would lose: give connect the option key. Nothing was sent";
-const NEEDS_LEVEL =
-  "idempotency keys need a cluster of feature level 5: run destiny upgrade. Nothing was sent";
 const TOO_OLD =
   "the command was ordered after its deadline by the replicas' clocks, so this machine's clock may be behind. This attempt has not executed: repeat it with the same idempotency key";
 
@@ -37,7 +34,6 @@ export interface KeyedSettings {
   readonly timeoutMillis: number;
   readonly ageMillis: number | undefined;
   readonly isOrdered: boolean;
-  readonly rules: () => Rules;
 }
 
 /** Sends a connection's commands together with their idempotency keys (docs/adr/repeats.md). */
@@ -86,7 +82,6 @@ export class KeyedCalls {
     const key = typeof given === "string" ? parseIdempotencyKey(given) : undefined;
     if (key === undefined) throw badArgument(BAD_KEY);
     if (this.#settings.salt === undefined) throw new DestinyError("BAD_CONFIGURATION", NEEDS_KEY);
-    if (!this.#settings.rules().idempotencyKeys) throw new DestinyError("UNSUPPORTED", NEEDS_LEVEL);
     return digestOfKey(this.#settings.salt, key);
   }
 

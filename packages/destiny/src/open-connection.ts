@@ -78,12 +78,10 @@ export async function openConnection(
       timeoutMillis,
       ageMillis: options.idempotencyAgeMillis,
       isOrdered: options.ordered !== false,
-      rules: client.rules,
     });
     const sealing = sealingAccessOf(client, {
       opener,
       timeoutMillis,
-      isInForce: () => client.rules().sealingKeys,
     });
     const guard = new CallGuard(
       { ...transport, execute },
@@ -124,7 +122,6 @@ function transportOf(client: Client, surroundings: Surroundings, options: Common
     user: userOf(client, options),
     events: {
       cluster: surroundings.cluster.cluster,
-      hasQueryCursors: () => client.rules().queryCursors,
       stream: (asked) => new EventStream(client.reader, asked),
       newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
     },

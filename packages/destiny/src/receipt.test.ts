@@ -128,7 +128,6 @@ test("withReceipt after the call was sent says whether the call has executed", a
 });
 
 test.each([
-  ["below level 3", { featureLevel: 2 }, "NO_RECEIPT", "feature level 3"],
   ["with plain replies", { proves: false }, "NO_PROOF", "Nothing was sent"],
   ["without an agreed time", { time: "the clocks disagree" }, "NO_RECEIPT", "the clocks disagree"],
 ])("a cluster %s executes no call for a receipt, and says why", async (_name, setting, code, text) => {

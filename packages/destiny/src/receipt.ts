@@ -11,12 +11,10 @@ import type { ReceiptOption } from "@destiny/client/session/requests/receipt-opt
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { routeOf } from "@destiny/core/service/versions/routes";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { badArgument, DestinyError } from "./errors.ts";
 
 const NEEDS_PROOFS =
   "this cluster answers without certificates, so it issues no receipts: create a cluster without --replies plain. Nothing was sent";
-const NEEDS_LEVEL = "receipts need a cluster of feature level 3: run destiny upgrade";
 const TOO_LATE =
   "withReceipt() came after the call was sent: call it before any await, as in await db.put(key, value).withReceipt()";
 
@@ -62,7 +60,7 @@ export class ReceiptOrder implements ReceiptOption {
       return toReceipt(this.#cluster.id, operation, (await this.#cluster.withLineage?.(reply)) ?? reply);
     if (outcome?.ok !== false)
       throw new DestinyError("NO_RECEIPT", "this connection makes no receipts", { mayHaveExecuted: true });
-    const reason = outcome.code === OutcomeCode.Malformed ? NEEDS_LEVEL : outcome.text;
+    const reason = outcome.text ?? "the replicas have not stamped the call";
     throw new DestinyError("NO_RECEIPT", `${reason}. The call has not executed`);
   }
 }

@@ -59,8 +59,6 @@ export interface EventAccess {
   readonly cluster: string;
   /** Finds the number of the newest event, before any later call of the connection executes. */
   readonly newest?: (signal: AbortSignal) => Promise<number>;
-  /** Whether the feature level lets a query give a cursor. */
-  hasQueryCursors?(): boolean;
   /** Opens an `EventStream`. */
   stream<T>(options: EventStreamOptions<T>): AsyncIterableIterator<T> & { readonly position?: number };
 }

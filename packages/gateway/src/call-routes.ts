@@ -80,7 +80,7 @@ async function queryWithCursor(call: Uint8Array, context: RouteContext): ReturnT
     throw new HttpError(
       501,
       "unsupported",
-      "A cursor needs a cluster of feature level 6 that has this query.",
+      "A cursor needs a query, and the cluster's service has no such query.",
     );
   if (!outcome.ok) return { outcome, headers };
   const { newestEvent, result } = decodeCursorResult(outcome.result);

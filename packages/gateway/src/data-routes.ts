@@ -1,7 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
 import type { GatewayBackend, ReceiptReply, RouteContext } from "./backend/backend.ts";
-import { headersOf, requireApplications } from "./backend/execute.ts";
+import { headersOf } from "./backend/execute.ts";
 import { callRoute } from "./call-routes.ts";
 import { eventsRoute } from "./event-routes.ts";
 import { helpText } from "./help-text.ts";
@@ -101,7 +101,6 @@ async function receiptRoute(request: IncomingMessage, path: string, context: Rou
     const paths = "/receipts/call/NAME, /receipts/kv/KEY, /receipts/kv and /receipts/txn";
     throw new HttpError(404, "no-such-path", `Receipts are at ${paths}.`);
   }
-  requireApplications(context, "Receipts");
   // A request takes several operations while the store builds its index. The last operation has the outcome.
   const replies: ReceiptReply[] = [];
   try {

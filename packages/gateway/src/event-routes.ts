@@ -5,7 +5,6 @@ import { versionOf } from "@destiny/core/service/interface/version-tag";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import type { RouteContext } from "./backend/backend.ts";
-import { requireApplications } from "./backend/execute.ts";
 import { type Answer, methodNotAllowedError } from "./http/answer.ts";
 import { lastEventIdOf } from "./http/event-source.ts";
 import { HttpError } from "./http/http-error.ts";
@@ -17,7 +16,6 @@ import { statedVersionsOf, VERSION_HEADER } from "./http/version-header.ts";
  */
 export async function eventsRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw methodNotAllowedError("GET");
-  requireApplications(context, "Events");
   const { events, streams } = context.backend;
   const query = queryOf(request, ["after"]);
   const after = await startingEventNumber(lastEventIdOf(request) ?? query.after, context);

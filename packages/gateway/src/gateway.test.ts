@@ -9,7 +9,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { KeyValue, VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
 import { decodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
-import { encodeRelayed } from "@destiny/core/wire/clients/relayed";
+import { encodeRelayed, TAKES_REPORTS } from "@destiny/core/wire/clients/relayed";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { SlotReport } from "@destiny/node/live/live-report";
 import type { StatusReport } from "@destiny/node/observability/status-report";
@@ -67,15 +67,14 @@ class LocalBackend implements ReplicaBackend {
     return { outcome: { ok: true, result }, seq: this.seq, entry: 0 };
   }
 
-  /** The store as a cluster of a released version has it. */
-  readonly service = factsOnDemand(this.store, CLUSTER.cluster, { featureLevel: 2 });
+  readonly service = factsOnDemand(this.store, CLUSTER.cluster);
 
   get events(): never {
-    throw new Error("a cluster of this feature level has no events");
+    throw new Error("this backend has no events");
   }
 
   executeForReceipt(): never {
-    throw new Error("a cluster of this feature level has no receipts");
+    throw new Error("this backend has no receipts");
   }
 
   get idempotency(): never {
@@ -256,12 +255,11 @@ test("status, metrics and help", async () => {
   const help = await (await fetch(url)).text();
   expect(help).toContain("/kv/KEY");
   expect(help).toContain(String(VALUE_BYTES_MAX));
-  expect(help.split("\n").length).toBeLessThan(25);
+  expect(help.split("\n").length).toBeLessThan(40);
 });
 
 test.each([
   ["/nothing", "GET", 404, "no-such-path"],
-  ["/kv", "GET", 501, "unsupported"],
   ["/kv/", "GET", 400, "bad-key"],
   ["/kv/%ff", "GET", 400, "bad-key"],
   ["/kv/%", "PUT", 400, "bad-key"],
@@ -398,7 +396,9 @@ test("a relay opens for a client of this cluster, and refuses the rest in words"
     encodeClientMessage({ type: "hello", cluster, client: "c".repeat(32) });
   const opened = await post("/relay", hello(CLUSTER.cluster));
   const path = `/relay/${opened.headers.get("destiny-relay")}`;
-  expect((await post(path, encodeRelayed({ replica: 99, message: Uint8Array.of(1) }))).status).toBe(204);
+  expect(
+    (await post(path, encodeRelayed({ replica: TAKES_REPORTS, message: new Uint8Array(0) }))).status,
+  ).toBe(204);
   const refused = [
     await post("/relay", Uint8Array.of(1, 2, 3)),
     await post("/relay", hello("d".repeat(32))),

@@ -62,7 +62,7 @@ export function helpText(service: ServiceFacts, { isStandalone, token, tls, hasS
     RELAY_ROUTE_HELP;
   const routes =
     service.kind === "store"
-      ? storeRoutesHelp(service, isStandalone ? others : PROOF_ROUTE_HELP + others)
+      ? storeRoutesHelp(isStandalone ? others : PROOF_ROUTE_HELP + others)
       : serviceRoutesHelp(service, others);
   const withoutToken = tls?.demandsCertificate
     ? "Every client with a trusted certificate may do all that the gateway may."
@@ -90,25 +90,25 @@ function receiptsHelp(paths: string): string {
   return `With /receipts before ${paths}, the answer is a receipt for destiny verify.\n`;
 }
 
-function storeRoutesHelp({ hasApplications }: ServiceFacts, otherRoutes: string): string {
+function storeRoutesHelp(otherRoutes: string): string {
   return `${KEY_ROUTES_HELP}${otherRoutes}
-${hasApplications ? FURTHER_STORE_ROUTES_HELP : ""}KEY is percent-encoded UTF-8 of up to 1024 bytes; it may contain slashes.
-${hasApplications ? receiptsHelp("/kv/KEY, /kv or /txn") : ""}${ERRORS_HELP}
+${FURTHER_STORE_ROUTES_HELP}KEY is percent-encoded UTF-8 of up to 1024 bytes; it may contain slashes.
+${receiptsHelp("/kv/KEY, /kv or /txn")}${ERRORS_HELP}
   curl -X PUT --data-binary hello http://ADDRESS/kv/greeting
   curl http://ADDRESS/kv/greeting
 `;
 }
 
-function serviceRoutesHelp({ functions, hasApplications }: ServiceFacts, otherRoutes: string): string {
+function serviceRoutesHelp({ functions }: ServiceFacts, otherRoutes: string): string {
   const paths = functions.map(({ name }) => `/call/${encodeURIComponent(name)}`);
   const width = Math.max(0, ...paths.map(({ length }) => length));
   const calls = functions.map(({ kind }, index) => `  POST   ${paths[index]?.padEnd(width)}  a ${kind}\n`);
   const events = "  GET    /events    server-sent events, from the oldest; ?after=CURSOR or ?after=now\n";
   const usage = `The body of a call is its argument as JSON, or empty. The answer is the result as JSON, or 422 with the
 service's own error. State the version of the service that you expect in the header Destiny-Version.
-${hasApplications ? receiptsHelp("/call/NAME") : ""}`;
+${receiptsHelp("/call/NAME")}`;
   return `${calls.join("")}  GET    /call      the name, the version and the calls, with their schemas
   GET    /subscribe/NAME?argument=JSON  a query's result and each new one, as server-sent events
-${hasApplications ? events : ""}${otherRoutes}
+${events}${otherRoutes}
 ${calls.length > 0 ? usage : ""}${ERRORS_HELP}${calls.length > 0 ? `\n  curl -d 'JSON' http://ADDRESS${paths[0]}\n` : ""}`;
 }

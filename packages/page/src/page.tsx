@@ -124,7 +124,7 @@ function OwnService({ service, mayCall, user, follow }: OwnServiceProps): JSX.El
   return (
     <div class="service">
       <CallForm key={service.version} service={service} mayCall={mayCall} user={user} follow={follow} />
-      {service.hasApplications && <Events />}
+      <Events />
     </div>
   );
 }

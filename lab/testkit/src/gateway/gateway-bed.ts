@@ -1,7 +1,6 @@
 import { EventEmitter, once } from "node:events";
 import { CursorTooOldError, ReadRefusedError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "@destiny/core/kernel/rules";
 import type { ReadSource } from "@destiny/core/replica/base/read-source";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import {
@@ -30,7 +29,6 @@ import { REAL_TIMING } from "@destiny/system/time/running-time";
 /** A service that executes in this process, and the events that it has emitted. */
 export interface LocalService {
   readonly service: Service;
-  readonly featureLevel?: number;
   readonly events: readonly ServiceEvent[];
   execute(operation: Uint8Array, caller: string): Outcome;
   changeSource?(): ReadSource;
@@ -38,7 +36,6 @@ export interface LocalService {
 
 /** What a test chooses of its gateway. */
 export interface BedOptions extends Partial<StreamOptions> {
-  readonly featureLevel?: number;
   readonly deadlineMillis?: number;
   readonly token?: BearerToken;
   readonly isServiceCurrent?: () => Promise<boolean>;
@@ -62,7 +59,7 @@ export class GatewayBed {
   source: QuerySource | null = null;
   /** Runs before each operation, which it can delay or fail. */
   beforeExecution: (() => Promise<void>) | undefined;
-  readonly context: ReplicaContext & { readonly rules: () => Rules };
+  readonly context: ReplicaContext;
   readonly #local: LocalService;
   readonly #executed = new EventEmitter().setMaxListeners(0);
   #gateway: HttpGateway | undefined;
@@ -72,7 +69,6 @@ export class GatewayBed {
     this.context = {
       backend: this.#backend(options),
       deadlineMillis: options.deadlineMillis ?? 30_000,
-      rules: () => rulesOf(local),
     };
   }
 
@@ -125,7 +121,6 @@ export class GatewayBed {
   }
 
   #backend({
-    featureLevel = NEWEST_FEATURE_LEVEL,
     deadlineMillis: _,
     token,
     idempotency,
@@ -161,7 +156,7 @@ export class GatewayBed {
         source: () => this.source,
         execute: (operation, deadlineMillis) => parts.execute(operation, deadlineMillis),
       }),
-      service: factsOnDemand(local.service, GatewayBed.KEY, { featureLevel }),
+      service: factsOnDemand(local.service, GatewayBed.KEY),
       events: {
         cluster: "c".repeat(32),
         read: (options) => this.#read(options),

@@ -2,6 +2,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { DELETION_STEP_TAG } from "@destiny/core/key-value/pending-deletion";
+import { StoreDraft } from "@destiny/core/key-value/store-draft";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { ChangeSource } from "@destiny/core/replica/state/events/change-source";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
@@ -93,6 +94,13 @@ export class StoreInMemory {
       this.service.apply(Uint8Array.of(DELETION_STEP_TAG), invocation),
     );
     return true;
+  }
+
+  /** Frees all compacted changes, as replicas do once those exceed their retention. */
+  eraseCompacted(): void {
+    const entries = new PartEntries(this.tree, Part.Map);
+    const retention = { bytesKept: Number.MAX_SAFE_INTEGER, compactedBytesKept: 0 };
+    while (new StoreDraft(entries, 0, { featureLevel: this.featureLevel }).trimHistory(retention));
   }
 
   /** A source of certified reads of the history, for the present state. */

@@ -28,7 +28,7 @@ export function callerOptions(): Option[] {
     new Option(
       "--sign-in <file>",
       "in place of --key: the settings by which users sign in at your OpenID Connect provider",
-    ).conflicts(["key", "certificate", "tokenFile", "withoutToken", "etcd", "formerKey", "idempotencyFile"]),
+    ).conflicts(["key", "certificate", "tokenFile", "withoutToken", "etcd", "formerKey"]),
     new Option(
       "--sealing-key <file>",
       "opens your organisation's sealed values for the callers (default with --sign-in: sealing.key beside issuerFile)",

@@ -12,7 +12,6 @@ export interface IdempotencyFlags {
   readonly key: string;
   readonly listen: HostPort;
   readonly formerKey?: readonly string[];
-  readonly idempotencyFile?: string;
   readonly idempotencyAge: number;
 }
 
@@ -26,18 +25,13 @@ export function idempotencyOptions(): Option[] {
       "--former-key <file>",
       "a key that --key has replaced, so that requests made under that key do not execute again; may be repeated",
     ).argParser(repeated),
-    new Option(
-      "--idempotency-file <file>",
-      "where idempotency keys and their answers are kept below feature level 5 (default: the key's path with .idempotency added)",
-    ),
   ];
 }
 
 /** Reads the keys that the flags name. */
 export function idempotencyOf(flags: IdempotencyFlags): StandaloneOptions["idempotency"] {
-  const { key, formerKey = [], idempotencyFile, idempotencyAge } = flags;
-  const ownerAt = (path: string) =>
-    ownerOf(readClientKey(path), resolve(idempotencyFile ?? `${path}.idempotency`));
+  const { key, formerKey = [], idempotencyAge } = flags;
+  const ownerAt = (path: string) => ownerOf(readClientKey(path), resolve(`${path}.idempotency`));
   return {
     owner: ownerAt(key),
     former: formerKey.map(ownerAt),
@@ -50,8 +44,7 @@ export function idempotencyOf(flags: IdempotencyFlags): StandaloneOptions["idemp
  * Callers know a gateway by its address, so the address tells a gateway with a new key from another gateway
  * in the same folder.
  */
-function identitiesFileOf({ key, listen, idempotencyFile }: IdempotencyFlags): string {
-  if (idempotencyFile !== undefined || listen.port === 0)
-    return resolve(`${idempotencyFile ?? key}.identities`);
+function identitiesFileOf({ key, listen }: IdempotencyFlags): string {
+  if (listen.port === 0) return resolve(`${key}.identities`);
   return resolve(dirname(key), `gateway-${listen.host.replaceAll(/[^\w.]/g, "_")}-${listen.port}.identities`);
 }

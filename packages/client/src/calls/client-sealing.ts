@@ -27,14 +27,12 @@ const answers = new WeakMap<ClusterDescription, SealingAnswer>();
 interface SealingOptions {
   readonly opener?: KeyOpener | undefined;
   readonly timeoutMillis: number;
-  /** Whether the cluster's feature level has sealed values. Replicas of a lower one describe no places. */
-  readonly isInForce?: () => boolean;
 }
 
 /** What a client knows about sealing, always of the newest epoch that it has verified. */
 export function sealingAccessOf(
   client: Client,
-  { opener, timeoutMillis, isInForce }: SealingOptions,
+  { opener, timeoutMillis }: SealingOptions,
 ): SealingAccess & Required<Pick<SealingAccess, "checks">> {
   let asked:
     | { readonly epoch: number | undefined; readonly at: number; readonly holder: Promise<KeyHolder> }
@@ -64,7 +62,7 @@ export function sealingAccessOf(
   return {
     opener: opener && batching(opener, () => publicKeysOf(client, timeoutMillis)),
     async checks(isFresh, limits = { timeoutMillis }) {
-      if (isInForce?.() === false || client.cluster.replyScheme.kind === "plain") return { functions: [] };
+      if (client.cluster.replyScheme.kind === "plain") return { functions: [] };
       const at = Date.now();
       if (!isFresh && read?.cluster === client.cluster && Math.abs(at - read.at) < FRESH_MILLIS)
         return read.checks;

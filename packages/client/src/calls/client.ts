@@ -120,10 +120,6 @@ export class Client {
     if (this.#cluster !== cluster) notifyEpoch(parts.onEpoch, this.#cluster);
   }
 
-  get takesPaths(): boolean {
-    return this.rules().sharedVouches;
-  }
-
   /** The description of the newest epoch that this client knows. */
   get cluster(): ClusterDescription {
     return this.#cluster;
@@ -192,16 +188,6 @@ export class Client {
   openSession(first: ReplicaId, { sharesQueue }: { sharesQueue?: boolean } = {}): Client {
     const queue = sharesQueue ? this.calls.queue : undefined;
     const client = new Client({ ...furtherParts(this.#parts, first), queue });
-    client.start();
-    return client;
-  }
-
-  /** Starts a client of this key without a session, which closes with this one. Undefined if this has none. */
-  openWithoutSession(): Client | undefined {
-    if (this.#clientId === this.id || this.key.user || this.#lifetime.signal.aborted) return undefined;
-    const parts = { ...this.#parts, onEpoch: undefined, release: async () => undefined };
-    const client = new Client({ ...parts, isSessionless: true });
-    this.#lifetime.signal.addEventListener("abort", () => void client.close());
     client.start();
     return client;
   }

@@ -1,11 +1,9 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { OutcomeCode } from "@destiny/core/wire/clients/reply";
 import {
   decodeKeyHolder,
   encodeUserOperation,
   type KeyHolder,
 } from "@destiny/core/wire/clients/user-operations";
-import { SealedError } from "../sealed/sealed-error.ts";
 import type { Client } from "./client.ts";
 import type { SubmitOptions } from "./connect-options.ts";
 import { resultOf } from "./operation-result.ts";
@@ -21,10 +19,5 @@ export async function holderOf(
   options?: SubmitOptions,
 ): Promise<KeyHolder> {
   const [outcome] = (await client.submit(encodeUserOperation({ type: "identify", key }), options)).outcomes;
-  if (outcome?.ok === false && outcome.code === OutcomeCode.Malformed)
-    throw new SealedError(
-      "no-key",
-      "sealed values need feature level 8: raise the level with destiny upgrade",
-    );
   return decodeKeyHolder(resultOf(outcome));
 }

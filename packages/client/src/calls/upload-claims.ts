@@ -16,7 +16,7 @@ import { type ObjectHead, withNewSalt } from "../attachments/object.ts";
 import type { TransferLimits } from "../attachments/replica-rounds.ts";
 import { resultOf } from "./operation-result.ts";
 
-const UNSUPPORTED = 'attachments need feature level 8, and a service whose definition has "attachments"';
+const UNSUPPORTED = 'attachments need a service whose definition has "attachments"';
 /** An upload whose cancellation does not arrive expires. */
 const CANCELLATION: TransferLimits = { timeoutMillis: 60_000 };
 
@@ -40,7 +40,8 @@ export class UploadClaims implements Claims {
     let outcome = await this.#announce(object, type, limits);
     if (hasCode(outcome, OutcomeCode.InvalidArguments)) {
       object = withNewSalt(first);
-      if (await this.#reserve(object, type, limits)) outcome = await this.#announce(object, type, limits);
+      await this.#reserve(object, type, limits);
+      outcome = await this.#announce(object, type, limits);
     }
     if (hasCode(outcome, OutcomeCode.Malformed)) throw new AttachmentError("unsupported", UNSUPPORTED);
     resultOf(outcome);
@@ -56,7 +57,6 @@ export class UploadClaims implements Claims {
     return true;
   }
 
-  /** Below feature level 9 the operation fails, and the upload expires. */
   cancel(id: Digest): void {
     const announcement = this.#unfinished.get(id);
     if (announcement === undefined) return;
@@ -91,18 +91,16 @@ export class UploadClaims implements Claims {
     }
   }
 
-  /** Each step must have executed before the next one shows its digest. False below feature level 9. */
-  async #reserve({ id, size }: ObjectHead, type: string, limits: TransferLimits): Promise<boolean> {
+  /** Each step must have executed before the next one shows its digest. */
+  async #reserve({ id, size }: ObjectHead, type: string, limits: TransferLimits): Promise<void> {
     const lock = lockOf(id, digestOf);
     for (const digest of [commitmentOf(lock, this.#caller, digestOf), lock]) {
       const outcome = await this.#execute(
         encodeAnnouncement({ id: digest, size, type }, RESERVE_KIND),
         limits,
       );
-      if (hasCode(outcome, OutcomeCode.Malformed)) return false;
       resultOf(outcome);
     }
-    return true;
   }
 }
 

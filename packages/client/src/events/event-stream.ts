@@ -1,5 +1,4 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import {
   ALL_EVENTS,
   FILTER_BYTES_MAX,
@@ -199,8 +198,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     // would depend on the other reader's gateways.
     this.#pages = facts.isPublic && !reader.isRelayed ? SharedPages.ofCluster(reader) : own;
     this.#chosenIn = cluster;
-    if (rulesOf(cluster).eventReaders)
-      this.#asked = { ...this.#filter, audience: "everyone", name: `everyone ${this.#filter.name}` };
+    this.#asked = { ...this.#filter, audience: "everyone", name: `everyone ${this.#filter.name}` };
   }
 
   /** A renewed certificate may have other roles, so the pages of the earlier one no longer serve. */
@@ -212,7 +210,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   #askAsReader(): void {
     const { caller: key, key: signer, user, cluster } = this.#reader;
     const { epoch = 0 } = cluster;
-    const issuedAt = rulesOf(cluster).eventRoles ? user?.registration.certificate.issuedAt : undefined;
+    const issuedAt = user?.registration.certificate.issuedAt;
     const ofUser = issuedAt !== undefined && { certified: { key: signer, issuedAt, roles: [] } };
     const name = `${epoch} ${issuedAt} ${this.#filter.name}`;
     this.#asked = { ...this.#filter, audience: { key, epoch, ...ofUser }, name };

@@ -27,3 +27,6 @@ export const READ_PROTOCOLS: readonly unknown[] = [...FOLLOWING_PROTOCOLS, READ_
 export const NOTICE_PROTOCOLS: readonly unknown[] = [...READ_PROTOCOLS, NOTICE_PROTOCOL];
 /** The ALPN protocols without epochs that clients and replicas offer, in order of preference. */
 export const CLIENT_PROTOCOLS: readonly string[] = [READ_PROTOCOL, NOTICE_PROTOCOL, CLIENT_PROTOCOL];
+
+/** Ends a sentence about a client that lacks the present handshake. */
+export const OLD_LIBRARY = "library is too old: the oldest accepted version of Destiny is 0.9.0";

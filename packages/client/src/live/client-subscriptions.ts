@@ -14,7 +14,7 @@ const USUAL_RESULT_BYTES = 16_384;
 export function subscriptionsOf(client: Client): Subscriptions {
   // Kept results of these reads would displace the kept replies to the client's commands.
   const pack: Pack = (queries) => {
-    const operations = queries.map((query) => asRead(query, client.rules()));
+    const operations = queries.map((query) => asRead(query));
     return { operations, positions: [...queries.keys()] };
   };
   return new Subscriptions(client, async (operation, deadlineMillis) => {

@@ -6,9 +6,9 @@ import type { SealedFunction } from "@destiny/core/service/values/declared/seale
 export interface ServiceChecks {
   /** All that a client may call. Empty if no argument has a sealed value or an attachment. */
   readonly functions: readonly SealedFunction[];
-  /** Undefined if a command may take any upload, and below feature level 9. */
+  /** Undefined if a command may take any upload. */
   readonly uploads?: readonly UploadRule[] | undefined;
-  /** Undefined below feature level 9. */
+  /** Undefined if the service describes none. */
   readonly version?: string | undefined;
 }
 

@@ -3,7 +3,7 @@ import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
-import { mayLackHostKeys } from "@destiny/client/reads/unanimous/released/missing-host-keys";
+import { mayLackHostKeys } from "@destiny/client/reads/unanimous/missing-host-keys";
 import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 import type { KeyOpener } from "@destiny/client/sealed/key-opener";
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
@@ -33,8 +33,8 @@ export interface ConnectOptions extends CommonOptions {
   readonly gateways: string | readonly string[];
   /**
    * The client's key: the 32 bytes of an Ed25519 seed, or a public key with a signing function.
-   * The secret never leaves the browser. Pages may share a key
-   * from feature level 5. Without it, the client makes one of its own, for clusters that admit anyone.
+   * The secret never leaves the browser. Pages may share a key.
+   * Without it, the client makes one of its own, for clusters that admit anyone.
    */
   readonly key?: Uint8Array | SigningKey;
   /** The bearer token, for gateways that demand one. */
@@ -125,7 +125,7 @@ async function describeCluster(source: ClusterSource): ReturnType<typeof fetchCl
 /** A token that a header cannot hold would make every gateway seem unreachable. */
 function tokenOf(given: unknown): string {
   if (typeof given === "string") {
-    // The gateway removes `TOKEN=` and quotation marks itself, and one of version 0.4.0 takes them for a part of the token.
+    // The gateway removes `TOKEN=` and quotation marks itself, so a token that has them is sent as it is.
     const token = [given.trim(), bareToken(given)].find(hasTokenCharacters);
     if (token !== undefined) return token;
   }

@@ -165,16 +165,6 @@ test("an idle gateway is kept while it sends heartbeats, and left when they end 
   link.close();
 });
 
-test("an idle gateway of a version without heartbeats is kept while it answers requests", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  const gateway = await openGateway();
-  const { events, link } = openLinks([gateway.url]);
-  await eventually(() => expect(gateway.streams).toHaveLength(1));
-  await passSeconds(12);
-  expect(events.down).not.toHaveBeenCalled();
-  link.close();
-});
-
 test("a link goes through whichever gateway reaches the replica", async () => {
   const first = await openGateway();
   const second = await openGateway();
@@ -193,24 +183,24 @@ test("a link goes through whichever gateway reaches the replica", async () => {
 });
 
 test("a page asks for reports, and gets only those of the gateway through which its link is up", async () => {
-  const current = await openGateway();
-  const released = await openGateway();
-  const { events, link } = openLinks([current.url, released.url]);
+  const first = await openGateway();
+  const second = await openGateway();
+  const { events, link } = openLinks([first.url, second.url]);
   const wish = Buffer.from(encodeRelayed({ replica: TAKES_REPORTS, message: new Uint8Array(0) }));
-  await eventually(() => expect(current.state.body.includes(wish)).toBe(true));
+  await eventually(() => expect(first.state.body.includes(wish)).toBe(true));
   const queue = { wait: 0, batchBytes: 0, isProgressing: false };
   const notice = { client, latest: 0, assigns: true, crowded: false };
-  current.say(0, "cut");
-  current.send(0, encodeNotice({ ...notice, queue }, true));
-  await eventually(() => expect(released.streams).toHaveLength(1));
-  released.send(0, encodeNotice(notice));
-  released.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  first.say(0, "cut");
+  first.send(0, encodeNotice({ ...notice, queue }, true));
+  await eventually(() => expect(second.streams).toHaveLength(1));
+  second.send(0, encodeNotice(notice));
+  second.say(0, { type: "welcome", replica: 0, coordinator: 0 });
   await eventually(() => expect(link.up).toBe(true));
   expect(events.notice.mock.calls).toEqual([[0, notice]]);
-  current.say(0, { type: "welcome", replica: 0, coordinator: 0 });
-  released.say(0, "cut");
+  first.say(0, { type: "welcome", replica: 0, coordinator: 0 });
+  second.say(0, "cut");
   await eventually(() => expect(events.notice).toHaveBeenLastCalledWith(0, { ...notice, queue }));
-  current.send(0, encodeNotice({ ...notice, queue, uploadWait: 0 }, true));
+  first.send(0, encodeNotice({ ...notice, queue, uploadWait: 0 }, true));
   await eventually(() => expect(events.notice.mock.lastCall?.[1].uploadWait).toBe(0));
   link.close();
 });

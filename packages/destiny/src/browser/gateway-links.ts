@@ -12,7 +12,6 @@ import {
   HEARTBEAT_MILLIS,
   PACE_MILLIS_MAX,
   type Relayed,
-  SIGNS_HELLOS,
 } from "@destiny/core/wire/clients/relayed";
 import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { decodeChallenge, encodeChallenge } from "@destiny/core/wire/clients/signed-hello";
@@ -130,8 +129,6 @@ export class GatewayLinks {
       ended: (reason) => this.#ended(gateway, reason),
     };
     gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.#token);
-    if (gateway.dialled.size === 0 && path.user.signHello !== undefined)
-      gateway.relay.send(SIGNS_HELLOS, new Uint8Array(0));
     gateway.dialled.set(replica, path.user);
     gateway.relay.send(replica, new Uint8Array(0));
   }
@@ -166,35 +163,26 @@ export class GatewayLinks {
     const { dialled, relay, welcomes } = gateway;
     if (![...dialled.keys()].some((other) => other !== replica && this.#paths.has(other)))
       return forgetRelay(gateway);
-    if (!dialled.has(replica) || relay?.hangUp(replica) !== true) return;
-    dialled.delete(replica);
+    if (!dialled.delete(replica)) return;
+    relay?.hangUp(replica);
     welcomes.delete(replica);
   }
 
   #receive(gateway: Gateway, { replica, message }: Relayed): void {
-    if (!gateway.dialled.has(replica)) return;
+    const path = this.#paths.get(replica);
+    if (path === undefined || !gateway.dialled.has(replica)) return;
     const challenge = decodeChallenge(message);
     if (challenge !== null) return void this.#answerChallenge(gateway, replica, challenge.binding);
     const notice = decodeNotice(message);
     if (notice !== null) return this.#onNotice(gateway, replica, bounded(notice));
-    const path = this.#paths.get(replica);
     const broken = decodeBroken(message);
-    if (path === undefined) {
-      // A gateway up to 0.6.0 keeps a link that this client has closed, and may open again.
-      return broken === undefined
-        ? this.#noteWelcome(gateway, replica, message)
-        : void gateway.welcomes.delete(replica);
-    }
     if (broken !== undefined) return this.#onBroken(gateway, replica, path, broken);
     if (path.up && this.#gateways[path.gateway] !== gateway)
       return this.#noteWelcome(gateway, replica, message);
     this.#pass(gateway, { replica, message }, path);
   }
 
-  /**
-   * A notice tells the client whether the link takes inquiries, which depends on the gateway's version. So the
-   * client gets only the notices of the gateway through which the link is up.
-   */
+  /** The client gets only the notices of the gateway through which the link is up. */
   #onNotice(gateway: Gateway, replica: ReplicaId, notice: Notice): void {
     const { client, latest, assigns, crowded, queue } = notice;
     gateway.notices.set(replica, { client, latest, assigns, crowded, ...(queue && { queue }) });
@@ -217,10 +205,7 @@ export class GatewayLinks {
     this.#up(replica, path, reply.coordinator);
   }
 
-  /**
-   * Drops the answer to a read while the client has yet to enter the gateway's epoch. A request of a lower
-   * feature level would miss the events that name this client as a reader.
-   */
+  /** Drops the answer to a read while the client has yet to enter the gateway's epoch, whose replicas may differ. */
   #unlessBehind({ epoch }: Gateway, read: ReadReply): ReadReply {
     return epoch > (this.epochs?.epoch ?? epoch) ? { ...read, outcome: ReadRefusal.Unavailable } : read;
   }

@@ -14,6 +14,7 @@ import {
   RELAY_SOCKET,
   RELAYED_OVERHEAD_BYTES,
   type Relayed,
+  SIGNS_HELLOS,
   TAKES_REPORTS,
 } from "@destiny/core/wire/clients/relayed";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
@@ -25,8 +26,6 @@ import { SilenceWatch } from "./silence-watch.ts";
 /** The part of a browser's WebSocket that a relay uses. */
 interface RelaySocket {
   binaryType: string;
-  /** The subprotocol that the gateway has chosen. */
-  readonly protocol: string;
   send(bytes: Uint8Array): void;
   close(): void;
   addEventListener(type: string, listener: (event: { readonly data: string | ArrayBuffer }) => void): void;
@@ -73,7 +72,6 @@ export class GatewayRelay {
   );
   #socket: RelaySocket | undefined;
   #hasRequestedStream = false;
-  #canHangUp = false;
   #heartbeats = 0;
   #name: string | undefined;
   #posting = false;
@@ -83,12 +81,15 @@ export class GatewayRelay {
     this.#url = `${gateway.replace(/\/+$/, "")}/relay`;
     this.#events = events;
     this.#silence = new SilenceWatch(
-      () => void this.#probe(),
+      // Some proxies never answer the handshake of a WebSocket.
+      () => {
+        if (this.#name === undefined) void this.#runStream();
+      },
       (millis) => this.#end(new Error(`${this.#url} has been silent for ${millis} ms`)),
       events.patienceMillis,
     );
     this.#hello = hello;
-    for (const feature of [PACE, TAKES_REPORTS]) this.send(feature, new Uint8Array(0));
+    for (const feature of [PACE, TAKES_REPORTS, SIGNS_HELLOS]) this.send(feature, new Uint8Array(0));
     this.#socket = openRelaySocket(this.#url, hello, token);
     this.#socket?.addEventListener("message", ({ data }) => this.#onSocketMessage(data));
     for (const type of ["error", "close"]) this.#socket?.addEventListener(type, () => this.#onSocketEnd());
@@ -101,10 +102,9 @@ export class GatewayRelay {
     void this.#post();
   }
 
-  /** Closes the link to a replica. Returns false if the gateway keeps it, as versions up to 0.6.0 do. */
-  hangUp(replica: ReplicaId): boolean {
-    if (this.#canHangUp) this.send(HANG_UP, new Writer(2).u16(replica).finish());
-    return this.#canHangUp;
+  /** Closes the link to a replica. */
+  hangUp(replica: ReplicaId): void {
+    this.send(HANG_UP, new Writer(2).u16(replica).finish());
   }
 
   close(): void {
@@ -167,7 +167,6 @@ export class GatewayRelay {
   }
 
   #onPace({ message }: Relayed): void {
-    this.#canHangUp = true;
     this.#silence.heartbeatMillis = Math.min(Number(decodeBroken(message)) || 0, PACE_MILLIS_MAX);
     this.#events.pace(this.#silence.heartbeatMillis);
   }
@@ -178,26 +177,16 @@ export class GatewayRelay {
     if (relayed.replica === HANG_UP)
       return this.#end(new Error(`${this.#url} ended: ${decodeBroken(relayed.message)}`));
     if (!isHeartbeat(relayed)) return this.#events.receive(relayed);
-    if (this.#heartbeats % ACKNOWLEDGE_EVERY === 0) void this.#ping();
+    if (this.#heartbeats % ACKNOWLEDGE_EVERY === 0) this.#acknowledge();
     this.#heartbeats += 1;
     this.#events.epoch(epochOfHeartbeat(relayed));
   }
 
-  /** Gateways before version 0.3.0 send no heartbeats: they show that they run by answering a request. */
-  async #probe(): Promise<void> {
-    // Some proxies never answer the handshake of a WebSocket.
-    if (this.#name === undefined) return this.#runStream();
-    if (this.#heartbeats === 0 && (await this.#ping())) this.#silence.heard();
-  }
-
-  /** Sends an empty request beside the messages, which may take long. True if the gateway answers it. */
-  async #ping(): Promise<boolean> {
-    if (this.#name === undefined) return false;
-    if (this.#sendOverSocket(new Uint8Array(0))) return false;
-    return this.#request(`${this.#url}/${this.#name}`, new Uint8Array(0)).then(
-      () => true,
-      () => false,
-    );
+  /** Sends an empty request beside the messages, which may take long. */
+  #acknowledge(): void {
+    if (this.#name === undefined || this.#sendOverSocket(new Uint8Array(0))) return;
+    // A gateway that is gone is noticed by its silence.
+    this.#request(`${this.#url}/${this.#name}`, new Uint8Array(0)).catch(() => undefined);
   }
 
   async #post(): Promise<void> {
@@ -216,8 +205,8 @@ export class GatewayRelay {
   /** Preferred to a request, which a load balancer may give to another gateway. */
   #sendOverSocket(body: Uint8Array): boolean {
     const socket = this.#socket;
-    const { messageBytesMax: max, piecesProtocol } = RELAY_SOCKET;
-    if (socket === undefined || (body.length > max && socket.protocol !== piecesProtocol)) return false;
+    const max = RELAY_SOCKET.messageBytesMax;
+    if (socket === undefined) return false;
     for (let at = 0; at === 0 || at < body.length; at += max) socket.send(body.subarray(at, at + max));
     return true;
   }
@@ -274,11 +263,7 @@ function openRelaySocket(url: string, hello: Uint8Array, token?: string): RelayS
   const Socket: (new (url: string, offers: string[]) => RelaySocket) | undefined =
     Object(globalThis).WebSocket;
   if (Socket === undefined) return undefined;
-  const offers = [
-    RELAY_SOCKET.protocol,
-    RELAY_SOCKET.piecesProtocol,
-    RELAY_SOCKET.helloPrefix + toHex(hello),
-  ];
+  const offers = [RELAY_SOCKET.protocol, RELAY_SOCKET.helloPrefix + toHex(hello)];
   if (token !== undefined) offers.push(RELAY_SOCKET.tokenPrefix + toHex(encodeUtf8(token)));
   try {
     return Object.assign(new Socket(url.replace(/^http/, "ws"), offers), { binaryType: "arraybuffer" });

@@ -3,7 +3,6 @@ import { openClient } from "@destiny/client/calls/open-client";
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import type { Issuer } from "@destiny/client/users/issuer";
-import { OutcomeCode } from "@destiny/core/wire/clients/reply";
 import {
   decodeIssuerStatus,
   encodeUserOperation,
@@ -40,8 +39,6 @@ export class IssuerCalls {
       const [outcome] = (await client.submit(bytes)).outcomes;
       const reason = outcome && userRefusalIn(outcome);
       if (reason === "key-in-use") throw badArgument(describeUserRefusal(reason));
-      if (outcome?.ok === false && outcome.code === OutcomeCode.Malformed)
-        throw new DestinyError("UNSUPPORTED", "issuers need feature level 7: see destiny upgrade");
       return decodeIssuerStatus(resultOf(outcome));
     } catch (error) {
       throw explained(toDestinyError(error), issuer);

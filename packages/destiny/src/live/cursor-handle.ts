@@ -1,7 +1,7 @@
 import { cursorOf } from "@destiny/client/events/cursor";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeCursorResult } from "@destiny/core/wire/clients/cursor-result";
-import { DestinyError, hasCode } from "../errors.ts";
+import { DestinyError } from "../errors.ts";
 import type { Operation, Reading, Transport } from "../transport.ts";
 import { bindQueries } from "./bind-queries.ts";
 
@@ -18,11 +18,6 @@ export function cursorHandle(
       const { newestEvent, result } = decodeCursorResult(bytes);
       return { value: reading.decode(result), cursor: cursorOf(events, newestEvent) };
     };
-    // The level is checked after the answer, because the client may only then have learned the newest epoch.
-    return execute(prepare, { encoding: "bytes", decode }).catch((cause) => {
-      if (!hasCode(cause, "UNKNOWN_OPERATION") || events.hasQueryCursors?.() !== false) throw cause;
-      const message = "withCursor needs a cluster of feature level 6: run destiny upgrade";
-      throw new DestinyError("UNSUPPORTED", message, { cause });
-    });
+    return execute(prepare, { encoding: "bytes", decode });
   });
 }

@@ -58,10 +58,7 @@ interface Asked<Request, T> {
   read(result: StoreResult, request: Request): T;
 }
 
-/**
- * The calls of the key-value store beyond the plain put, get and delete. They need a cluster of feature level
- * 3.
- */
+/** The calls of the key-value store beyond the plain put, get and delete. */
 export abstract class Store {
   /**
    * What the store is known to keep. Until then reads are sent as commands, because a query cannot make the

@@ -1,9 +1,8 @@
 import { DestinyError } from "../errors.ts";
 import type { CallOptions } from "../transport.ts";
 
-const NEEDS_LEVEL =
-  "the cluster does not know this call. Ranges, revisions, transactions, watches and leases need the built-in key-value store " +
-  "in a cluster of feature level 3, to which destiny upgrade raises an older cluster";
+const NEEDS_STORE =
+  "the cluster does not know this call. Ranges, revisions, transactions, watches and leases need the built-in key-value store";
 
 /** The operation has only added keys to the store's index, and must be sent again. */
 export class StillIndexing extends Error {
@@ -40,7 +39,7 @@ function millisUntil(deadline: number): number {
 
 function explained(error: unknown): unknown {
   if (!(error instanceof DestinyError) || error.code !== "UNKNOWN_OPERATION") return error;
-  return new DestinyError("UNSUPPORTED", NEEDS_LEVEL, {
+  return new DestinyError("UNSUPPORTED", NEEDS_STORE, {
     cause: error.cause,
     mayHaveExecuted: error.mayHaveExecuted,
   });

@@ -88,10 +88,3 @@ export function sharingDeadline(context: RouteContext): () => RouteContext {
     throw new HttpError(504, "not-sent", message, { "Retry-After": "1" });
   };
 }
-
-/** Throws an {@link HttpError} unless the cluster has feature level 3. */
-export function requireApplications({ backend }: RouteContext, what: string): void {
-  if (backend.service().hasApplications) return;
-  const message = `${what} need a cluster of feature level 3, to which destiny upgrade raises an older cluster.`;
-  throw new HttpError(501, "unsupported", message);
-}

@@ -16,7 +16,7 @@ export interface GatewayEvents {
   /** The cluster's identity, which is part of every cursor. */
   readonly cluster: Digest;
   read<T>(options: EventStreamOptions<T>): AsyncIterable<T>;
-  /** Returns `readChanges` for one stream of the store's changes. Needs feature level 6. */
+  /** Returns `readChanges` for one stream of the store's changes. */
   changes(): (request: ChangeRequest, signal: AbortSignal) => Promise<ChangePage | null>;
   /** The number of the newest event that any replica has. Rejects with an error of the client library. */
   newest(deadlineMillis: number): Promise<number>;

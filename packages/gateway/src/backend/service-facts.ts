@@ -14,11 +14,6 @@ export interface ServiceFacts extends ServiceDescription {
   readonly kind: "store" | "functions" | "bytes";
   /** The gateway's public key in hexadecimal, which is the caller of every call through this gateway. */
   readonly caller: string;
-  /**
-   * Whether the cluster's feature level has events, and the store's ranges, conditions, transactions and
-   * leases.
-   */
-  readonly hasApplications: boolean;
 }
 
 /** Whether a function of the service takes a sealed value. */

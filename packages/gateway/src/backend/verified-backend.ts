@@ -12,7 +12,7 @@ export function verifiedBackend(client: Client, isStore: () => boolean): DataBac
     client,
     execute: (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) =>
       calls.execute(operation, { deadlineMillis, resultBytesMax, sequencing: { isUrgent } }).then(replyOf),
-    reads: new VerifiedReads(calls, cluster, { timing, isStore, rules: client.rules }),
+    reads: new VerifiedReads(calls, cluster, { timing, isStore }),
     events: gatewayEvents(client, cluster),
   };
 }

@@ -1,6 +1,5 @@
 import type { Client } from "@destiny/client/calls/client";
 import { SupersededError } from "@destiny/client/client-errors";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { LIMITS } from "@destiny/core/wire/limits";
@@ -28,7 +27,6 @@ async function read(
     return { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null };
   };
   const reads = new VerifiedReads(new Bundler({ submit }), "c".repeat(32), {
-    rules: rulesOf,
     isStore: () => false,
   });
   const replies = Array.from({ length: count }, () => reads.read(Uint8Array.of(OperationKind.Query), 10_000));
@@ -51,7 +49,7 @@ test("a result above the limit is reported after one repeat", async () => {
 });
 
 /** A store that answers each query with its body, once `answer` has resolved. */
-function echoing(featureLevel: number, answer: (count: number) => unknown = () => undefined) {
+function echoing(answer: (count: number) => unknown = () => undefined) {
   const requests: string[] = [];
   const submit: Client["submit"] = async (given) => {
     const operations = [given].flat();
@@ -59,8 +57,7 @@ function echoing(featureLevel: number, answer: (count: number) => unknown = () =
     const outcomes = operations.map((each): Outcome => ({ ok: true, result: each.subarray(1) }));
     return { client: "", timestamp: 1, seq: 1, entry: 0, outcomes, proof: null };
   };
-  const rules = () => rulesOf({ featureLevel });
-  const reads = new VerifiedReads(new Bundler({ submit }), "c".repeat(32), { rules, isStore: () => true });
+  const reads = new VerifiedReads(new Bundler({ submit }), "c".repeat(32), { isStore: () => true });
   const by =
     (method: "read" | "readLarge") =>
     async (body: number): Promise<unknown> => {
@@ -70,18 +67,16 @@ function echoing(featureLevel: number, answer: (count: number) => unknown = () =
   return { requests, ask: by("read"), askLarge: by("readLarge") };
 }
 
-test.each([
-  [4, OperationKind.Query],
-  [5, OperationKind.Read],
-])("equal reads that wait together at level %i are sent once, with the kind %i", async (level, kind) => {
-  const { requests, ask } = echoing(level);
+test("equal reads that wait together are sent once, with the kind whose results are not kept", async () => {
+  const { requests, ask } = echoing();
+  const kind = OperationKind.Read;
   expect(await Promise.all([3, 4, 3, 3, 4].map(ask))).toEqual([3, 4, 3, 3, 4]);
   expect(requests).toEqual([`${kind},3 ${kind},4`]);
 });
 
 test("a read does not take the result of an equal read that was sent before it arrived", async () => {
   const later: Promise<unknown>[] = [];
-  const store: ReturnType<typeof echoing> = echoing(5, (count) => count === 1 && later.push(store.ask(3)));
+  const store: ReturnType<typeof echoing> = echoing((count) => count === 1 && later.push(store.ask(3)));
   await store.ask(3);
   await later[0];
   expect(store.requests).toHaveLength(2);
@@ -91,7 +86,6 @@ test.each(["ask", "askLarge"] as const)(
   "a read whose reply was lost is repeated as a query whose result replicas keep: %s",
   async (method) => {
     const { requests, [method]: ask } = echoing(
-      5,
       (count) => count === 1 && Promise.reject(new SupersededError("lost")),
     );
     expect(await ask(3)).toBe(3);
@@ -101,7 +95,7 @@ test.each(["ask", "askLarge"] as const)(
 
 test("large reads have requests of their own, two at a time, and a short read passes the waiting ones", async () => {
   const held: ((value: unknown) => void)[] = [];
-  const { requests, ask, askLarge } = echoing(5, (count) => count <= 2 && new Promise((go) => held.push(go)));
+  const { requests, ask, askLarge } = echoing((count) => count <= 2 && new Promise((go) => held.push(go)));
   const large = Promise.all([1, 2, 3, 4].map(askLarge));
   await expect.poll(() => held.length).toBe(2);
   expect(await ask(5)).toBe(5);

@@ -4,7 +4,6 @@ import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { Pack } from "@destiny/client/session/queue/call";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Rules } from "@destiny/core/kernel/rules";
 import { isImportStep } from "@destiny/core/key-value/etcd/import-step";
 import { type EtcdRequest, etcdTypeOf } from "@destiny/core/key-value/etcd/requests";
 import { asRead } from "@destiny/core/service/interface/operation";
@@ -28,7 +27,6 @@ const ALWAYS_ORDERED = new Set<EtcdRequest["type"] | undefined>([
 
 interface VerifiedReadsOptions {
   readonly timing?: Timing;
-  readonly rules: () => Rules;
   /** Whether the service is the key-value store. Equal queries of another service may draw different ids. */
   readonly isStore: () => boolean;
 }
@@ -111,16 +109,13 @@ function suitsVouches(query: Uint8Array): boolean {
 }
 
 /** Encodes queries so that replicas keep no results. Equal queries of the store are sent once. */
-function packReads(
-  queries: readonly Uint8Array[],
-  { rules, isStore }: VerifiedReadsOptions,
-): ReturnType<Pack> {
+function packReads(queries: readonly Uint8Array[], { isStore }: VerifiedReadsOptions): ReturnType<Pack> {
   const sharedBytesMax = isStore() ? SHARED_BYTES_MAX : 0;
   const operations: Uint8Array[] = [];
   const known = new Map<string | number, number>();
   const positions = queries.map((query, index) => {
     const name = query.length > sharedBytesMax ? index : Reflect.apply(String.fromCharCode, null, query);
-    const position = known.get(name) ?? operations.push(asRead(query, rules())) - 1;
+    const position = known.get(name) ?? operations.push(asRead(query)) - 1;
     known.set(name, position);
     return position;
   });

@@ -16,7 +16,7 @@ let session: ClientHttp2Session;
 
 beforeEach(async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
-  bed = await GatewayBed.open(new StoreInMemory(), { featureLevel: 5 });
+  bed = await GatewayBed.open(new StoreInMemory());
   const unexpected = (error: unknown): void => void bed.unexpected.push(error);
   server = await openEtcdServer({
     ...bed.context,

@@ -3,7 +3,6 @@ import { once } from "node:events";
 import { type ClientHttp2Session, type ClientHttp2Stream, connect } from "node:http2";
 import { connect as connectTcp } from "node:net";
 import { Random } from "@destiny/core/kernel/random";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
 import { encodePut } from "@destiny/core/key-value/key-value";
@@ -49,7 +48,7 @@ let session: ClientHttp2Session;
 
 async function open(options: Partial<EtcdServerOptions> = {}): Promise<void> {
   store = new StoreInMemory();
-  bed = await GatewayBed.open(store, { featureLevel: 4 });
+  bed = await GatewayBed.open(store);
   const unexpected = (error: unknown): void => void bed.unexpected.push(error);
   server = await openEtcdServer({
     ...bed.context,
@@ -207,29 +206,18 @@ test("damaged requests never cause an internal error", async () => {
     const damaged = Buffer.from(whole);
     damaged[5 + random.below(damaged.length - 5)] = random.chance(0.5) ? random.below(256) : random.below(6);
     const answer = await ask("KV/Txn", damaged);
-    if (typeof answer === "string") expect(answer).not.toMatch(/^(2|13) |feature level/);
+    if (typeof answer === "string") expect(answer).not.toMatch(/^(2|13) /);
   }
 });
 
 test("what the store cannot do is refused with a reason", async () => {
   await open();
-  store.featureLevel = 4;
-  expect(await ask("KV/Put", { key: Buffer.of(0xff, 0) })).toBe(
-    "12 etcdserver: not capable: a key must be text in UTF-8",
-  );
-  expect(await ask("KV/Range", { key: Buffer.of(0xff, 0) })).not.toHaveProperty("kvs");
   expect(await ask("KV/Put", { key: Buffer.alloc(1025, "k") })).toMatch(
     /too large: a key may have 1024 bytes/,
   );
-  expect(await ask("KV/Put", { ...PUT, value: Buffer.alloc(260_000) })).toBe(
-    "3 etcdserver: request is too large",
-  );
+  expect(await ask("KV/Put", { ...PUT, value: Buffer.alloc(1_572_865) })).toMatch(/too large/);
   expect(await ask("KV/Txn", { success: Array(129).fill({ range: ALL }) })).toMatch(/too many operations/);
   expect(await ask("Lease/LeaseGrant", { ttl: 31_536_001 })).toBe("11 etcdserver: too large lease TTL");
-  for (let i = 0; i <= 1000; i += 1) store.apply(encodePut(`${i}`, b("")));
-  expect(await ask("KV/DeleteRange", ALL)).toMatch(/too large: One operation may change 1000 keys/);
-  store.featureLevel = 3;
-  expect(await ask("KV/Range", ALL)).toMatch(/^12 .* needs feature level 4/);
 });
 
 test.each([
@@ -343,42 +331,35 @@ test("a range of many pages has one revision, while other keys change between th
 });
 
 /** Puts seven keys that fill four short pages, and leaves the gateway no room to keep a page. */
-async function openWithLongRange(level = 5): Promise<void> {
+async function openWithLongRange(): Promise<void> {
   await open();
-  store.featureLevel = level;
   for (let i = 0; i < 7; i += 1) await ask("KV/Put", { key: b(`${i}`), value: Buffer.alloc(100_000, i) });
   vi.spyOn(AddressShares.prototype, "hasRoom").mockImplementation(
     (_, bytes = 1) => bytes < 100_000 || bytes >= 2 ** 20,
   );
 }
 
-test.each([
-  { level: 4, reads: 8 },
-  { level: 5, reads: 4 },
-])(
-  "at level $level, a range that is not kept has its order, filter and limit, also in a nested transaction",
-  async ({ level, reads }) => {
-    await openWithLongRange(level);
-    const kvs = (...keys: number[]): object[] =>
-      keys.map((i) => ({
-        key: b(`${i}`),
-        value: expect.toSatisfy((value) => Buffer.alloc(100_000, i).equals(value)),
-      }));
-    const queries = vi.spyOn(store, "query");
-    expect(await ask("KV/Range", ALL)).toMatchObject({ count: 7, kvs: kvs(0, 1, 2, 3, 4, 5, 6) });
-    expect(queries).toHaveBeenCalledTimes(reads);
-    const nested = { success: [{ range: { ...ALL, sortOrder: 2, maxModRevision: 6 } }] };
-    const success = [{ range: { ...ALL, limit: 4, minModRevision: 3 } }, { txn: nested }];
-    expect(await ask("KV/Txn", { success })).toMatchObject({
-      header: { revision: 8 },
-      succeeded: true,
-      responses: [
-        { range: { count: 7, more: true, kvs: kvs(1, 2, 3, 4) } },
-        { txn: { responses: [{ range: { count: 7, kvs: kvs(4, 3, 2, 1, 0) } }] } },
-      ],
-    });
-  },
-);
+test("a range that is not kept has its order, filter and limit, also in a nested transaction", async () => {
+  await openWithLongRange();
+  const kvs = (...keys: number[]): object[] =>
+    keys.map((i) => ({
+      key: b(`${i}`),
+      value: expect.toSatisfy((value) => Buffer.alloc(100_000, i).equals(value)),
+    }));
+  const queries = vi.spyOn(store, "query");
+  expect(await ask("KV/Range", ALL)).toMatchObject({ count: 7, kvs: kvs(0, 1, 2, 3, 4, 5, 6) });
+  expect(queries).toHaveBeenCalledTimes(4);
+  const nested = { success: [{ range: { ...ALL, sortOrder: 2, maxModRevision: 6 } }] };
+  const success = [{ range: { ...ALL, limit: 4, minModRevision: 3 } }, { txn: nested }];
+  expect(await ask("KV/Txn", { success })).toMatchObject({
+    header: { revision: 8 },
+    succeeded: true,
+    responses: [
+      { range: { count: 7, more: true, kvs: kvs(1, 2, 3, 4) } },
+      { txn: { responses: [{ range: { count: 7, kvs: kvs(4, 3, 2, 1, 0) } }] } },
+    ],
+  });
+});
 
 test("a range of 9 MB that is not kept fetches its values once, and ends with the error of a later part", async () => {
   await openWithLongRange();
@@ -405,16 +386,28 @@ test("a range of 9 MB that is not kept fetches its values once, and ends with th
 });
 
 test.each([
-  { level: 5, page: 2, key: "5", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
-  { level: 5, page: 1, key: "55", revision: 8, result: { header: { revision: 8 }, count: 7 } },
-  { level: 4, page: 1, key: "55", revision: 0, result: { header: { revision: 9 }, count: 8 } },
-  { level: 4, page: 4, key: "45", revision: 0, result: { header: { revision: 8 }, kvs: Array(7).fill({}) } },
-  { level: 4, page: 4, key: "5", revision: 0, result: expect.stringMatching(/^14 .* repeat the call/) },
-  { level: 4, page: 1, key: "5", revision: 8, result: expect.stringMatching(/^11 .* compacted/) },
+  {
+    isErased: false,
+    page: 2,
+    key: "5",
+    revision: 0,
+    result: { header: { revision: 8 }, kvs: Array(7).fill({}) },
+  },
+  { isErased: false, page: 1, key: "55", revision: 8, result: { header: { revision: 8 }, count: 7 } },
+  { isErased: true, page: 1, key: "55", revision: 0, result: { header: { revision: 9 }, count: 8 } },
+  {
+    isErased: true,
+    page: 4,
+    key: "45",
+    revision: 0,
+    result: { header: { revision: 8 }, kvs: Array(7).fill({}) },
+  },
+  { isErased: true, page: 2, key: "5", revision: 0, result: expect.stringMatching(/^14 .* repeat the call/) },
+  { isErased: true, page: 1, key: "5", revision: 8, result: expect.stringMatching(/^11 .* compacted/) },
 ])(
-  "at level $level, a range at revision $revision, with a put of $key and a compaction after page $page, is compacted only if it names a revision at level 4",
-  async ({ level, page, key, revision, result }) => {
-    await openWithLongRange(level);
+  "a range at revision $revision, with a put of $key and a compaction after page $page, is compacted only if it names a revision whose changes are erased ($isErased)",
+  async ({ isErased, page, key, revision, result }) => {
+    await openWithLongRange();
     const query = store.query.bind(store);
     let pages = 0;
     vi.spyOn(store, "query").mockImplementation((...given) => {
@@ -423,6 +416,7 @@ test.each([
       if (pages !== page) return answer;
       store.apply(encodePut(key, b("later")));
       store.apply(encodeEtcdRequest({ type: "compact", revision: decodeEtcdResult(answer).revision + 1 }));
+      if (isErased) store.eraseCompacted();
       return answer;
     });
     expect([await ask("KV/Range", { ...ALL, revision })]).toMatchObject([result]);
@@ -442,9 +436,8 @@ async function streamRange(request: object): Promise<{ chunks: Chunk[]; status: 
 }
 
 /** Puts keys from "100" on, each with a value of its own, of which 17 fill a large page. */
-async function openWithPages(count: number, level = 7): Promise<void> {
-  await open({ rules: () => rulesOf(store) });
-  store.featureLevel = level;
+async function openWithPages(count: number): Promise<void> {
+  await open();
   for (let i = 0; i < count; i += 1) {
     const put = { key: b(`${100 + i}`), value: Buffer.alloc(100_000, i), lease: 0 };
     store.apply(encodeEtcdRequest({ type: "puts", puts: [put] }));
@@ -495,17 +488,18 @@ test("RangeStream refuses other orders and filters, and has the errors of Range"
 });
 
 test.each([
-  { level: 7, status: /^0$/, last: { header: { revision: 23 }, count: 22 } },
-  { level: 4, status: /^11 .*compacted$/, last: undefined },
+  { isErased: false, status: /^0$/, last: { header: { revision: 23 }, count: 22 } },
+  { isErased: true, status: /^11 .*compacted$/, last: undefined },
 ])(
-  "at level $level, RangeStream has no key of a later revision after a put and a compaction",
-  async ({ level, status, last }) => {
-    await openWithPages(22, level);
+  "RangeStream has no key of a later revision after a put and a compaction (erased: $isErased)",
+  async ({ isErased, status, last }) => {
+    await openWithPages(22);
     const query = store.query.bind(store);
     vi.spyOn(store, "query").mockImplementationOnce((...given) => {
       const answer = query(...given);
       store.apply(encodePut("1200", b("later")));
       store.apply(encodeEtcdRequest({ type: "compact", revision: 24 }));
+      if (isErased) store.eraseCompacted();
       return answer;
     });
     const streamed = await streamRange(ALL);
@@ -516,7 +510,7 @@ test.each([
 );
 
 test("RangeStream reads no further page while its client reads nothing, and counts the pages that it holds", async () => {
-  await openWithPages(22, 4);
+  await openWithPages(22);
   const stalled = Promise.withResolvers<void>();
   const resumed = Promise.withResolvers<void>();
   vi.spyOn(GrpcCall.prototype, "drained").mockImplementation(() => {
@@ -533,7 +527,7 @@ test("RangeStream reads no further page while its client reads nothing, and coun
   const { chunks } = await streamed;
   expect(chunks.flatMap(({ kvs = [] }) => kvs)).toHaveLength(22);
   const held = hold.mock.calls.reduce((sum, [bytes]) => sum + bytes, 0);
-  expect(Math.floor(held / 100_000)).toBe(2 * (chunks[0]?.kvs?.length ?? 0));
+  expect(Math.floor(held / 100_000), "the short first page, and one large page").toBe(3 + 17);
 });
 
 test("every call for data needs the token, which Authenticate gives for the password", async () => {
@@ -666,24 +660,17 @@ test("a report of progress follows all events up to its revision and precedes al
   }
 });
 
-test("a quiet watch gets the revision if it has asked, and a watch whose events have expired ends as compacted at level 4", async () => {
+test("a quiet watch gets the revision if it has asked", async () => {
   await open({ progressMillis: 20 });
-  store.featureLevel = 4;
   const watches = new Call("Watch/Watch");
   await watches.ask({ create: { key: b("b"), progressNotify: true, watchId: 7 } });
   await ask("KV/Put", PUT);
   await expect.poll(() => watches.responses.at(-1)).toMatchObject({ watchId: 7, header: { revision: 2 } });
-  bed.expired = 2;
-  const late = new Call("Watch/Watch");
-  await late.ask({ create: { key: b("a"), startRevision: 2 } });
-  await expect.poll(() => late.responses[1]).toMatchObject({ canceled: true, compactRevision: 2 });
 });
 
-test("at feature level 4, leases and their keys are listed, and a chosen id is refused", async () => {
+test("leases and their keys are listed, and an unknown lease is not found", async () => {
   await open();
-  store.featureLevel = 4;
-  expect(await ask("Lease/LeaseGrant", { ttl: 5, id: 7 })).toMatch(/^12 .* chooses the id of a lease/);
-  await ask("Lease/LeaseGrant", { ttl: 5 });
+  await ask("Lease/LeaseGrant", { ttl: 5, id: 1 });
   await ask("KV/Put", { ...PUT, lease: 1 });
   expect(await ask("Lease/LeaseLeases", {})).toMatchObject({ leases: [{ id: 1 }] });
   expect(await ask("Lease/LeaseTimeToLive", { id: 1, keys: true })).toMatchObject({ keys: [PUT.key] });

@@ -1,4 +1,3 @@
-import type { Rules } from "@destiny/core/kernel/rules";
 import {
   type EtcdRequest,
   type EtcdStep,
@@ -11,6 +10,7 @@ import {
   type EtcdResult,
   type KeysResult,
 } from "@destiny/core/key-value/etcd/results";
+import { LARGE_VALUE_BYTES_MAX } from "@destiny/core/key-value/limits";
 import { SHORT_RESULT_BYTES } from "@destiny/core/key-value/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
@@ -21,8 +21,7 @@ import type { DataBackend, GatewayBackend, GatewayReply, RouteContext } from "..
 import type { GatewayEvents } from "../backend/gateway-events.ts";
 import { httpErrorOfOutcome } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
-import { etcdError } from "./errors.ts";
-import { levelErrorOf } from "./level-error.ts";
+import { etcdError, type GrpcError } from "./errors.ts";
 import type { Header } from "./messages.ts";
 
 /** The result of this many steps without keys and values has at most `SHORT_RESULT_BYTES`. */
@@ -38,8 +37,6 @@ type Result<Type> = EtcdResult<EtcdAnswer & { readonly type: Type }>;
 /** What the server for etcd's clients uses of a gateway. */
 export interface EtcdContext extends Pick<RouteContext, "deadlineMillis"> {
   readonly backend: DataBackend & Pick<GatewayBackend, "service">;
-  /** The rules of the newest epoch that the gateway knows. */
-  readonly rules: () => Rules;
   /** Returns a promise while the gateway is about to learn the cluster's service. */
   readonly learning?: () => Promise<unknown> | undefined;
   /** Makes the operation for an encoded request. */
@@ -62,8 +59,6 @@ export class EtcdStore {
   replies = 0;
   /** The commands that wait for the cluster, and those that have got no reply. */
   readonly commands = { pending: 0, failed: 0 };
-  /** For watches below feature level 6: these get each answered request, with the store's revision after it. */
-  readonly answerListeners: Set<(request: EtcdRequest, revision: number) => void> = new Set();
   readonly #context: EtcdContext;
 
   constructor(context: EtcdContext) {
@@ -71,10 +66,6 @@ export class EtcdStore {
     this.events = context.backend.events;
     this.timing = context.backend.timing;
     this.id = Buffer.from(this.events.cluster, "latin1").readUIntBE(0, 6) || 1;
-  }
-
-  get rules(): Rules {
-    return this.#context.rules();
   }
 
   /** The same store, with each request wrapped. */
@@ -148,11 +139,8 @@ export class EtcdStore {
 
   #resultOf(request: EtcdRequest, { outcome }: GatewayReply): EtcdResult {
     this.replies += 1;
-    if (!outcome.ok)
-      throw outcome.code === OutcomeCode.Malformed ? levelErrorOf(request) : httpErrorOfOutcome(outcome);
-    const result = decodeEtcdResult(outcome.result);
-    for (const listener of this.answerListeners) listener(request, result.revision);
-    return result;
+    if (outcome.ok) return decodeEtcdResult(outcome.result);
+    throw (outcome.code === OutcomeCode.Malformed && excessOf(request)) || httpErrorOfOutcome(outcome);
   }
 
   #read({ type }: EtcdRequest, operation: Uint8Array, millis: number): Promise<GatewayReply> {
@@ -180,6 +168,12 @@ export class EtcdStore {
       this.commands.pending -= 1;
     }
   }
+}
+
+/** The error for a request that the store cannot decode because a number or a value is above its limit. */
+function excessOf(request: EtcdRequest): GrpcError | undefined {
+  if (request.type === "skip") return etcdError("not capable", "an import takes revisions up to 2^46");
+  return encodeEtcdRequest(request).length > LARGE_VALUE_BYTES_MAX ? etcdError("too large") : undefined;
 }
 
 function hasShortResult(request: EtcdRequest): boolean {

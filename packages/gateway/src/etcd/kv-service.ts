@@ -43,14 +43,14 @@ export class KvService {
 
   async range(range: RangeRequest, call: Call): Promise<object> {
     return await this.#withRanges(call, async (responses) => {
-      const result = await this.#store.runAlone(firstPageOf(this.#store, rangeOf(range)));
+      const result = await this.#store.runAlone(firstPageOf(rangeOf(range)));
       return { ...(await responses.complete(range, result)), header: this.#store.header(result.revision) };
     });
   }
 
   /** The client may have a part of the range, so a stream whose revision is lost cannot begin again. */
   async rangeStream(range: RangeRequest, call: Call, send: Send): Promise<void> {
-    const first = await this.#store.runAlone(firstPageOf(this.#store, streamedRangeOf(range)));
+    const first = await this.#store.runAlone(firstPageOf(streamedRangeOf(range)));
     const responses = new RangeResponses(this.#store, call, this.#memory);
     try {
       await responses.stream(range, first, (rangeResponse) => send({ rangeResponse }));

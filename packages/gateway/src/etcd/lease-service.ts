@@ -49,22 +49,12 @@ export class LeaseService {
 
   async timeToLive({ id, keys }: LeaseRequest, call: Call): Promise<object> {
     // The keys come first, so that the time is recent, and a lease that ends between two pages is reported as ended.
-    const paged = keys
-      ? await this.#keysOf(id, call).catch(nullAt(Status.NotFound, Status.Unimplemented))
-      : [];
+    const paged = keys ? await this.#keysOf(id, call).catch(noneIfEnded) : [];
     const { header, lease } = await this.#askUnlessEnded("timeToLive", id);
     if (lease === null) return { header, id, ttl: -1 };
     const ttl = seconds(lease.remainingMillis);
     const grantedTtl = seconds(lease.ttlMillis);
-    return { header, id, ttl, grantedTtl, keys: (paged ?? lease.keys).map(fromStoredKey) };
-  }
-
-  async leases(_: unknown, call: Call): Promise<object> {
-    const paged = await this.#pagedLeases(call).catch(nullAt(Status.Unimplemented));
-    if (paged !== null) return paged;
-    // Feature level 4 has no pages.
-    const { revision, answer } = await this.#store.ask({ type: "leases" }, "leases");
-    return { header: this.#store.header(revision), leases: answer.leases.map((id) => ({ id })) };
+    return { header, id, ttl, grantedTtl, keys: paged.map(fromStoredKey) };
   }
 
   /**
@@ -98,7 +88,7 @@ export class LeaseService {
     return this.#askUnlessEnded("keepAlive", id);
   }
 
-  async #pagedLeases(call: Call): Promise<object> {
+  async leases(_: unknown, call: Call): Promise<object> {
     const leases: object[] = [];
     for (let from = 0; ;) {
       const { revision, answer } = await this.#store.ask({ type: "leasePage", from }, "leasePage");
@@ -159,12 +149,9 @@ export function requestAbout(lease: Int64, type: "keepAlive" | "revoke" | "timeT
   return { type: "lease", request: { type, lease: NUMBER_MAX }, chosen: id };
 }
 
-/** A handler that turns the errors with these statuses into null. */
-function nullAt(...statuses: number[]): (error: unknown) => null {
-  return (error) => {
-    if (statuses.includes(grpcErrorOf(error)?.status ?? 0)) return null;
-    throw error;
-  };
+function noneIfEnded(error: unknown): [] {
+  if (grpcErrorOf(error)?.status === Status.NotFound) return [];
+  throw error;
 }
 
 function seconds(millis: number): number {

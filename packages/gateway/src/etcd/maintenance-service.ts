@@ -1,6 +1,6 @@
 import type { StateSize } from "@destiny/core/service/interface/invocation";
 import { ofType } from "../store/ask-store.ts";
-import { etcdError, grpcErrorOf, Status } from "./errors.ts";
+import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 
@@ -14,8 +14,6 @@ export const ETCD_MINOR_VERSION: string = ETCD_VERSION.replace(/\d+$/, "0");
 
 const AlarmAction = { Get: 0, Deactivate: 2 } as const;
 const AlarmType = { Any: 0, NoSpace: 1 } as const;
-/** A cluster of feature level 4 does not tell its size. */
-const UNKNOWN_SIZE: StateSize = { storedBytes: 0, countedBytes: 0, quotaBytes: null, diskRoomBytes: null };
 /** A small quota raises no alarm while this part of it is free. */
 const AMPLE_RATIO = 0.1;
 
@@ -64,22 +62,15 @@ export class MaintenanceService {
     return { header: this.#store.header(revision), alarms };
   }
 
-  /** The store's size, if known, and whether the alarm is raised. Rejects if the cluster does not answer within `millis`. */
-  async inspect(
-    millis: number,
-  ): Promise<{ revision: number; size: StateSize | undefined; hasAlarm: boolean }> {
+  /** The store's size, and whether the alarm is raised. Rejects if the cluster does not answer within `millis`. */
+  async inspect(millis: number): Promise<{ revision: number; size: StateSize; hasAlarm: boolean }> {
     const { revision, size } = await this.#measure(this.#store.timing.runningMillis() + millis);
-    return { revision, size: size === UNKNOWN_SIZE ? undefined : size, hasAlarm: isFull(size) };
+    return { revision, size, hasAlarm: isFull(size) };
   }
 
   async #measure(deadline?: number): Promise<{ revision: number; size: StateSize }> {
-    try {
-      const { revision, answer } = await this.#store.execute({ type: "size" }, deadline);
-      return { revision, size: ofType(answer, "size").size };
-    } catch (error) {
-      if (grpcErrorOf(error)?.status !== Status.Unimplemented) throw error;
-      return { revision: await this.#store.revision(), size: UNKNOWN_SIZE };
-    }
+    const { revision, answer } = await this.#store.execute({ type: "size" }, deadline);
+    return { revision, size: ofType(answer, "size").size };
   }
 }
 

@@ -15,7 +15,7 @@ let batcher: PutBatcher;
 
 beforeEach(async () => {
   store = new StoreInMemory();
-  bed = await GatewayBed.open(store, { featureLevel: 4 });
+  bed = await GatewayBed.open(store);
   batcher = new PutBatcher(new EtcdStore(bed.context));
 });
 
@@ -57,12 +57,6 @@ test("a batch that the cluster does not answer holds back no later put", async (
   void put("a");
   await expect.poll(() => bed.beforeExecution).toHaveBeenCalled();
   expect(await put("b")).toBe(3);
-});
-
-test("at feature level 4, a binary key fails only its own put of a batch", async () => {
-  store.featureLevel = 4;
-  const refusal = "etcdserver: not capable: a key must be text in UTF-8";
-  expect(await Promise.all([put("a"), put(Uint8Array.of(0x80)), put("b")])).toEqual([2, refusal, 3]);
 });
 
 test.each([

@@ -2,7 +2,6 @@ import type { BlindPut } from "@destiny/core/key-value/etcd/requests";
 import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
 import { HttpError } from "../http/http-error.ts";
 import { ofType } from "../store/ask-store.ts";
-import { GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 
 /**
@@ -71,8 +70,6 @@ export class PutBatcher {
   }
 }
 
-/** At feature level 4, the store is "not capable" of a batch with a binary key. */
 function isRefusal(error: unknown): boolean {
-  if (error instanceof GrpcError) return error.status === Status.Unimplemented;
   return error instanceof HttpError && REFUSALS.includes(error.code);
 }

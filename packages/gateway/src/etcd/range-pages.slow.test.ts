@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { setImmediate as turn } from "node:timers/promises";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
 import { type EtcdRequest, encodeEtcdRequest, NUMBER_MAX } from "@destiny/core/key-value/etcd/requests";
 import { type BranchResult, decodeEtcdResult, type KeysResult } from "@destiny/core/key-value/etcd/results";
@@ -49,12 +48,12 @@ class Rounds {
       return { answer: { results: [this.edit(this.#query(request))] } };
     };
     const timing = { runningMillis: () => this.pages.length * this.roundMillis };
-    const store = { timing, rules: rulesOf(this.store), ask } as unknown as EtcdStore;
+    const store = { timing, ask } as unknown as EtcdStore;
     const ahead = new ReadAhead(timing, this.places, "", this.#pace);
     const first = this.#query({
       type: "transaction",
       compare: [],
-      success: [firstPageOf(store, step)],
+      success: [firstPageOf(step)],
       failure: [],
     });
     const range = new RangePages({ store, call: { isOver: false }, ahead }, step, first);
@@ -104,9 +103,8 @@ test.each([
   },
 );
 
-test.each([6, 7])("a section that ends early is continued at level %i", async (level) => {
+test("a section that ends early is continued", async () => {
   const rounds = new Rounds();
-  rounds.store.featureLevel = level;
   rounds.edit = (page) => {
     const count = page.entries.length > 50 ? 50 : 9;
     const next = page.entries[count]?.key;
@@ -158,17 +156,6 @@ test.each([
   expect(keys.filter((key) => key !== "later")).toEqual(KEYS.toSpliced(90 - before, before));
   expect([keys.length, count]).toEqual([100 + before, 100 + before]);
   expect(rounds.pages.slice(before)).toEqual(pages);
-});
-
-test("below level 7, the store refuses a question for cuts, and a page of sizes gives them", async () => {
-  const rounds = new Rounds();
-  rounds.store.featureLevel = 6;
-  const page = { keys: intervalOfPrefix(NO_BYTES), revision: 0, take: 1, withValues: true, withCuts: true };
-  expect(() => rounds.store.query(encodeEtcdRequest({ type: "page", ...page }))).toThrow("unknown operation");
-  expect(await rounds.list(60)).toEqual({ keys: KEYS.slice(0, 60), count: 100 });
-  const before = rounds.pages.length;
-  await rounds.list();
-  expect(rounds.pages.slice(before)).toEqual([2, 7]);
 });
 
 test("a member can erase the revision of a range that asks for cuts in front of an empty transaction", () => {

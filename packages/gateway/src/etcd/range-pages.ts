@@ -8,7 +8,6 @@ import { Reader } from "@destiny/core/wire/reader";
 import { etcdError, GrpcError, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import type { ReadAhead } from "./read-ahead.ts";
-import { earlierPages } from "./released/earlier-pages.ts";
 
 /** Stands in for the values of which only the sizes are known. */
 const ZEROS = new Uint8Array(LARGE_VALUE_BYTES_MAX);
@@ -40,24 +39,20 @@ export class OvertakenError extends GrpcError {
 }
 
 /** The request for a range's first page, whose answer says where the next pages begin. */
-export function firstPageOf(store: EtcdStore, range: EtcdRange): EtcdRange {
-  return { ...range, withCuts: store.rules.rangeCuts };
+export function firstPageOf(range: EtcdRange): EtcdRange {
+  return { ...range, withCuts: true };
 }
 
 /** Reads the pages of a range at the revision of its first page. */
 export class RangePages {
   /** The number of keys that `all` has visited. */
   count = 0;
-  readonly #page: (step: EtcdRange) => Promise<Page>;
   readonly #context: RangeContext;
   readonly #step: EtcdRange;
   readonly #first: KeysResult;
   readonly #revision: number;
 
   constructor(context: RangeContext, step: EtcdRange, first: KeysResult) {
-    const { store } = context;
-    const read = (page: EtcdRange): Promise<Page> => readPage(store, page);
-    this.#page = store.rules.rangeCuts ? read : earlierPages(context, first, read);
     this.#context = context;
     this.#step = step;
     this.#first = first;
@@ -145,12 +140,12 @@ export class RangePages {
   }
 
   #request(step: EtcdRange, wantsSizes = false): Promise<Page> {
-    const { call, ahead } = this.#context;
+    const { store, call, ahead } = this.#context;
     if (call.isOver) return Promise.reject(etcdError("stopped"));
-    if (step.take === 0) return this.#page(step);
+    if (step.take === 0) return readPage(store, step);
     return wantsSizes && step.withValues !== false
-      ? this.#page({ ...step, withValues: "sizes" })
-      : ahead.timed(this.#page(step), pageBytesOf);
+      ? readPage(store, { ...step, withValues: "sizes" })
+      : ahead.timed(readPage(store, step), pageBytesOf);
   }
 
   #lossOfRevision(): GrpcError {

@@ -15,7 +15,7 @@ export function refuseConditions(request: IncomingMessage, takesEntityTags = fal
       throw new HttpError(
         400,
         "unsupported-condition",
-        `The gateway does not support the header ${name} here, and has executed nothing. Only /kv/KEY in a cluster of feature level 3, and GET /attachments/ID, take If-Match and If-None-Match.`,
+        `The gateway does not support the header ${name} here, and has executed nothing. Only /kv/KEY and GET /attachments/ID take If-Match and If-None-Match.`,
       );
     }
   }

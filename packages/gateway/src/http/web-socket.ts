@@ -33,8 +33,7 @@ export async function webSocketUpgrade(
         // Browsers send no pings, and the answers to a client that does not read would pile up.
         autoPong: false,
         maxPayload: RELAY_SOCKET.messageBytesMax,
-        handleProtocols: (offers) =>
-          offers.has(RELAY_SOCKET.piecesProtocol) ? RELAY_SOCKET.piecesProtocol : RELAY_SOCKET.protocol,
+        handleProtocols: () => RELAY_SOCKET.protocol,
       }),
   );
   const loaded = await server;

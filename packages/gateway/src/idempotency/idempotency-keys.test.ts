@@ -2,7 +2,6 @@ import { mkdtempSync, readdirSync, rmSync, statSync, writeFileSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DeadlineError } from "@destiny/client/client-errors";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodeResult } from "@destiny/core/key-value/results";
 import { indexBuilding } from "@destiny/core/service/collections/errors";
@@ -20,7 +19,6 @@ let folder: string;
 let service: KeyValue;
 let stage: Stage;
 let warnings: string[];
-let featureLevel: number;
 let now: number;
 let timestamp = 0;
 let losesReplies: boolean;
@@ -29,7 +27,6 @@ beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "destiny-keys-"));
   service = new KeyValue();
   warnings = [];
-  featureLevel = 5;
   now = 1_000_000;
   losesReplies = false;
   stage = new Stage({}, { service, overrides: { keyShareBytes: 2_000 } });
@@ -48,7 +45,7 @@ async function start(seed = 1, options: Partial<IdempotencyOptions> = {}): Promi
     return decodeOutcome(result as Uint8Array);
   };
   const warn = (message: string): void => void warnings.push(message);
-  const idempotency = { owner, cluster: "c", rules: () => rulesOf({ featureLevel }), warn, now: () => now };
+  const idempotency = { owner, warn, now: () => now };
   const bed = await GatewayBed.open(
     { service, events: [], execute },
     { idempotency: { ...idempotency, ...options } },
@@ -66,8 +63,7 @@ async function put(bed: GatewayBed, key: string, value = "one", headers = {}): P
   return `${answer.status}${answer.headers.has("Idempotent-Replayed") ? " again" : ""}`;
 }
 
-test("from level 6, a first answer names the slot of its execution and not that of its reply, as its repeat does", async () => {
-  featureLevel = 6;
+test("a first answer names the slot of its execution and not that of its reply, as its repeat does", async () => {
   for (let slot = 1; slot < 8; slot += 1) stage.execute();
   const bed = await start();
   for (const replayed of [null, "true"]) {
@@ -87,6 +83,38 @@ test("a repeat at another gateway of the identity gets the outcome that the firs
   expect(await put(second, "k", "two")).toBe("422");
   expect(await put(stranger, "k")).toBe("204");
   expect(readdirSync(folder)).toEqual([]);
+});
+
+test("a repeat gets the first answer with its headers, also an error, and executes nothing", async () => {
+  const bed = await start();
+  const send = (line: string, key: string) => bed.send(line, "one", { "Idempotency-Key": key });
+  const first = await send("PUT /kv/a", "k");
+  await bed.send("PUT /kv/a", "two");
+  expect((await send("PUT /kv/a", "k")).headers.get("ETag")).toBe(first.headers.get("ETag"));
+  expect(await put(bed, '"k"'), "quotes are no part of a key").toBe("201 again");
+  expect((await bed.ask("GET /kv/a", undefined, { "Idempotency-Key": "k" })).body).toBe("two");
+
+  expect((await send("DELETE /kv/b", "d")).status).toBe(404);
+  await bed.send("PUT /kv/b", "kept");
+  expect((await send("DELETE /kv/b", "d")).status).toBe(404);
+  expect((await bed.ask("GET /kv/b")).body).toBe("kept");
+});
+
+test.each([
+  ["PUT /kv/b", {}],
+  ["PUT /kv/a?lease=1", {}],
+  ["DELETE /kv/a", {}],
+  ["PUT /kv/a", { "If-Match": "*" }],
+])("the key of another request is refused for %s with the headers %j", async (line, headers) => {
+  const bed = await start();
+  await put(bed, "k");
+  const answer = await bed.ask(line, "one", { "Idempotency-Key": "k", ...headers });
+  expect(answer).toMatchObject({ status: 422, code: "idempotency-key-reused" });
+});
+
+test.each(["", '""', "k".repeat(256), "schlüssel"])("the key %j is refused", async (key) => {
+  const bed = await start();
+  expect([await put(bed, key), (await bed.ask("GET /kv/a")).status]).toEqual(["400", 404]);
 });
 
 test("a repeated write with several entity tags gets its first answer, whichever tag matches now", async () => {
@@ -110,8 +138,7 @@ test("a request that has waited for the store's index executes once", async () =
   expect([await create(), await create()]).toEqual(["201", "201 again"]);
 });
 
-test.each([4, 5])("at level %i, a repeat executes after a refusal that passes with time", async (level) => {
-  featureLevel = level;
+test("a repeat executes after a refusal that passes with time", async () => {
   const bed = await start();
   vi.spyOn(service, "apply").mockImplementationOnce(() => {
     throw indexBuilding({ collection: "c", index: "i" }, "later");
@@ -143,28 +170,15 @@ test("a gateway whose clock is far behind still executes requests", async () => 
   expect(await put(bed, "second")).toBe("204");
 });
 
-test("the journal's answers are still given after the level is raised, and new keys go to the cluster", async () => {
-  featureLevel = 4;
-  const bed = await start();
-  await put(bed, "old");
-  featureLevel = 5;
-  expect([await put(bed, "old"), await put(await start(), "old")]).toEqual(["201 again", "201 again"]);
-  expect([await put(bed, "new"), stage.state.keys.usage.keys]).toEqual(["204", 1]);
+test("a repeat after changes of the signing key gets the first answer", async () => {
+  const identitiesFile = join(folder, "identities");
+  await put(await start(1, { identitiesFile }), "k");
+  for (const seed of [2, 2, 3, 4, 5])
+    expect(await put(await start(seed, { identitiesFile }), "k")).toBe("201 again");
+  expect([warnings, statSync(identitiesFile).mode & 0o777]).toEqual([[], 0o600]);
+  await start(6, { identitiesFile });
+  expect(warnings).toEqual([expect.stringContaining("more than 4 other keys")]);
 });
-
-test.each([4, 5])(
-  "at level %i, a repeat after changes of the signing key gets the first answer",
-  async (level) => {
-    featureLevel = level;
-    const identitiesFile = join(folder, "identities");
-    await put(await start(1, { identitiesFile }), "k");
-    for (const seed of [2, 2, 3, 4, 5])
-      expect(await put(await start(seed, { identitiesFile }), "k")).toBe("201 again");
-    expect([warnings, statSync(identitiesFile).mode & 0o777]).toEqual([[], 0o600]);
-    await start(6, { identitiesFile });
-    expect(warnings).toEqual([expect.stringContaining("more than 4 other keys")]);
-  },
-);
 
 test("a damaged file of identities gets a warning, and the gateway serves", async () => {
   const identitiesFile = join(folder, "identities");

@@ -14,7 +14,7 @@ export interface KeyOwner {
   readonly identity: string;
   /** A secret that is part of the digest of each idempotency key, in hexadecimal. */
   readonly salt: string;
-  /** The file that has the idempotency keys below feature level 5. */
+  /** Where a journal of idempotency keys may lie (`key-journal.ts`). */
   readonly journal: string;
 }
 

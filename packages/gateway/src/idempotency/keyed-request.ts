@@ -13,7 +13,6 @@ export interface KeyedRequest {
   readonly key: string;
   /** Covers the method, the target, the headers that change the request's meaning, and the body. */
   readonly digest: string;
-  readonly bodyBytes: number;
 }
 
 /** Reads a request's key and body. The route can read the body again. Rejects with an {@link HttpError}. */
@@ -31,7 +30,6 @@ export async function readKeyedRequest(request: IncomingMessage): Promise<KeyedR
   return {
     key,
     digest: createHash("sha256").update(head).update(body).digest("base64"),
-    bodyBytes: body.length,
   };
 }
 

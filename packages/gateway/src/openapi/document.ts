@@ -31,8 +31,8 @@ export function openApiDocument(
     hasSignIn = false,
   }: Pick<GatewayBackend, "isStandalone" | "token" | "tls" | "hasSignIn">,
 ): Part {
-  const own = service.kind === "store" ? storePaths(service) : servicePaths(service);
-  const { paths, schemas } = service.hasApplications ? withReceiptPaths(own) : own;
+  const own = service.kind === "store" ? storePaths() : servicePaths(service);
+  const { paths, schemas } = withReceiptPaths(own);
   const needsToken = token !== undefined || hasSignIn;
   const securitySchemes = {
     ...(needsToken && { bearer: { type: "http", scheme: "bearer" } }),

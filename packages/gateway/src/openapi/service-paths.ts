@@ -34,7 +34,7 @@ const CURSOR_PARAMETER = parameter(
 
 /** The OpenAPI paths and schemas for the calls and events of a user's service. */
 export function servicePaths(service: ServiceFacts): PathsAndSchemas {
-  const { functions, events, hasApplications, refusals = [] } = service;
+  const { functions, events, refusals = [] } = service;
   const stated = versionParameter(service.version);
   const schemas: Record<string, Part> = {};
   const add = (name: string, schema: JsonSchema | undefined): Part => {
@@ -59,7 +59,6 @@ export function servicePaths(service: ServiceFacts): PathsAndSchemas {
     const get = subscribeOperation(freeId(`subscribe_${each.name}`, taken), each, stated);
     return [call, [`/subscribe/${name}`, { get }]];
   });
-  if (!hasApplications) return { paths: Object.fromEntries(calls), schemas };
 
   const kinds = events.map(({ type, data }) =>
     objectOf(

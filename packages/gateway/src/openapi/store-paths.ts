@@ -1,4 +1,3 @@
-import type { ServiceFacts } from "../backend/service-facts.ts";
 import { transactionJsonSchema } from "../store/transaction-schema.ts";
 import {
   BOOLEAN_SCHEMA,
@@ -33,11 +32,9 @@ const RANGE_PAGE_FIELDS = {
 const ENTRY_OR_NULL = { oneOf: [schemaRef("Entry"), { type: "null" }] };
 
 /** The routes of the key-value store. */
-export function storePaths({ hasApplications }: ServiceFacts): PathsAndSchemas {
-  const key = { "/kv/{key}": keyPath(hasApplications) };
-  if (!hasApplications) return { paths: key, schemas: {} };
+export function storePaths(): PathsAndSchemas {
   const paths = {
-    ...key,
+    "/kv/{key}": keyPath(),
     "/kv": rangePath(),
     "/txn": transactionPath(),
     "/watch": watchPath(),
@@ -57,20 +54,19 @@ export function storePaths({ hasApplications }: ServiceFacts): PathsAndSchemas {
   return { paths: { ...paths, "/locks/{name}": lockPath() }, schemas };
 }
 
-function keyPath(hasApplications: boolean): Part {
-  const ifNew = <T>(part: T): T | undefined => (hasApplications ? part : undefined);
+function keyPath(): Part {
   const tags = ["If-Match", "If-None-Match"].map((name) =>
     parameter("header", name, STRING_SCHEMA, "*, or entity tags."),
   );
   const absent = errorResponse("The key has no value.");
-  const unmet = ifNew(errorResponse("The condition does not hold."));
-  const headers = ifNew({ ETag: { description: "SHA-256 of the value.", schema: STRING_SCHEMA } });
-  const entry = ifNew({
+  const unmet = errorResponse("The condition does not hold.");
+  const headers = { ETag: { description: "SHA-256 of the value.", schema: STRING_SCHEMA } };
+  const entry = {
     "application/json": { schema: objectOf({ entry: ENTRY_OR_NULL, revision: COUNT_SCHEMA }) },
-  });
+  };
   const got = {
     200: { description: "The value.", headers, content: { ...BYTES_CONTENT, ...entry } },
-    304: ifNew({ description: "The value is one that If-None-Match names." }),
+    304: { description: "The value is one that If-None-Match names." },
   };
   const revisions = parameter(
     "query",
@@ -89,21 +85,18 @@ function keyPath(hasApplications: boolean): Part {
     "A lease of this gateway, with which the key ends.",
   );
   return {
-    parameters: [
-      parameter("path", "key", STRING_SCHEMA, "Up to 1,024 bytes of UTF-8."),
-      ...(ifNew(tags) ?? []),
-    ],
+    parameters: [parameter("path", "key", STRING_SCHEMA, "Up to 1,024 bytes of UTF-8."), ...tags],
     get: dataOperation(
       "get",
       "Read a value",
       { ...got, 404: absent, 412: unmet },
-      { parameters: [...(ifNew([revisions]) ?? []), ...READ_PARAMETERS] },
+      { parameters: [revisions, ...READ_PARAMETERS] },
     ),
     put: dataOperation(
       "put",
       "Set a value",
       { ...put, 412: unmet },
-      { parameters: ifNew([lease]), requestBody: { content: BYTES_CONTENT } },
+      { parameters: [lease], requestBody: { content: BYTES_CONTENT } },
     ),
     delete: dataOperation("delete", "Remove a key", {
       204: { description: "Removed." },

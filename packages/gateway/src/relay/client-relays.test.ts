@@ -82,19 +82,16 @@ test("a relay that is pipelined behind an ordinary request begins after it", asy
 
 test("a relay has heartbeats, and ends when its client stops acknowledging them", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
-  const current = await post("/relay", hello);
-  const released = await post("/relay", hello);
+  const relay = await post("/relay", hello);
   const acknowledge = async ({ headers }: Response): Promise<number> =>
     (await post(`/relay/${headers.get("destiny-relay")}`)).status;
-  expect((await current.body?.getReader().read())?.value).toEqual(Uint8Array.from(encodeHeartbeat()));
+  expect((await relay.body?.getReader().read())?.value).toEqual(Uint8Array.from(encodeHeartbeat()));
   for (let round = 0; round < 3; round += 1) {
-    expect(await acknowledge(current)).toBe(204);
+    expect(await acknowledge(relay)).toBe(204);
     vi.advanceTimersByTime(60 * HEARTBEAT_MILLIS);
   }
   vi.advanceTimersByTime(HEARTBEAT_MILLIS);
-  await vi.waitFor(async () => expect(await acknowledge(current)).toBe(404), 60_000);
-  // Clients of released versions never acknowledge.
-  expect(await acknowledge(released)).toBe(204);
+  await vi.waitFor(async () => expect(await acknowledge(relay)).toBe(404), 60_000);
 });
 
 function openSocket(headers: Record<string, string> = {}): WebSocket {

@@ -1,10 +1,6 @@
 import type { LinkUser } from "@destiny/client/links/link-user";
 import { encodeNotice } from "@destiny/core/wire/clients/client-link";
-import {
-  type ClientMessage,
-  decodeClientMessage,
-  encodeClientMessage,
-} from "@destiny/core/wire/clients/client-protocol";
+import { encodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import {
   encodeBroken,
   encodeRelayed,
@@ -12,12 +8,8 @@ import {
   SIGNS_HELLOS,
   TAKES_REPORTS,
 } from "@destiny/core/wire/clients/relayed";
-import { RefusalCode } from "@destiny/core/wire/clients/reply";
-import { Request } from "@destiny/core/wire/clients/request";
 import { encodeChallenge, encodeSignedHello } from "@destiny/core/wire/clients/signed-hello";
-import { AssignRequest } from "@destiny/core/wire/peers/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
-import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test, vi } from "vitest";
 import { RelayLinks } from "./relay-links.ts";
 
@@ -26,33 +18,39 @@ const client = "c".repeat(32);
 const binding = "b".repeat(32);
 const hello = encodeClientMessage({ type: "hello", cluster, client });
 const signedBy = (key: string) => encodeSignedHello({ cluster, client: key, signature: new Uint8Array(64) });
-const bareNotice = { client, latest: 0, assigns: true, crowded: false };
-const notice = { ...bareNotice, queue: { wait: 0, batchBytes: 0, isProgressing: false } };
+const notice = {
+  client,
+  latest: 0,
+  assigns: true,
+  crowded: false,
+  queue: { wait: 0, batchBytes: 0, isProgressing: false },
+};
+
+const newOwner = () => ({
+  write: vi.fn(),
+  resized: vi.fn(),
+  reached: vi.fn(),
+  proved: vi.fn(),
+  end: vi.fn(),
+});
 
 /** A relay whose page has asked for a link to replica 0. */
-function scene(features = [SIGNS_HELLOS]) {
+function scene() {
   const users: LinkUser[] = [];
   const link = { up: true, send: vi.fn(), close: vi.fn() };
-  const owner = { write: vi.fn(), resized: vi.fn(), reached: vi.fn(), proved: vi.fn(), end: vi.fn() };
+  const owner = newOwner();
   const open = (replica: number, user: LinkUser) => (replica === 0 && users.push(user) > 0 ? link : null);
   const links = new RelayLinks({ open }, { client, hello }, owner);
   const send = (replica: number, message: Uint8Array = new Uint8Array(0)) =>
     links.forward({ replica, message });
-  for (const replica of [...features, 0]) send(replica);
+  for (const replica of [TAKES_REPORTS, SIGNS_HELLOS, 0]) send(replica);
   const { events, signHello } = users[0]!;
   const greet = (answer: Uint8Array) => {
     const signed = signHello?.({ fingerprint: "", binding });
     send(0, encodeChallenge(binding, answer));
     return signed;
   };
-  /** Gives what the replica gets for these messages of the page. */
-  const relay = async (...messages: ClientMessage[]) => {
-    link.send.mockClear();
-    for (const message of messages) send(0, encodeClientMessage(message));
-    await undefined;
-    return link.send.mock.calls.map(([frame]) => decodeClientMessage(frame, digestOf));
-  };
-  return { links, link, owner, events, send, greet, relay };
+  return { links, link, owner, events, send, greet };
 }
 
 test("a key is proved by the welcome of its signed hello, and a refusal reaches the page", async () => {
@@ -89,64 +87,19 @@ test("a page frees a link by hanging up, but not at any rate", () => {
   expect(owner.end).toHaveBeenCalled();
 });
 
-test.each([false, true])("a page gets reports of the queue only if it has asked (%s)", (asks) => {
-  const { owner, events } = scene(asks ? [TAKES_REPORTS] : []);
+test("a page gets reports of the queue", () => {
+  const { owner, events } = scene();
   events.notice(0, notice);
   expect(owner.write).toHaveBeenLastCalledWith(
-    encodeRelayed({ replica: 0, message: encodeNotice(notice, asks) }),
+    encodeRelayed({ replica: 0, message: encodeNotice(notice, true) }),
   );
 });
 
-const signature = new Uint8Array(64);
-const submit = (timestamp: number) => ({
-  type: "submit" as const,
-  request: Request.create({ client, timestamp, operations: [Uint8Array.of(7)] }, digestOf, () => signature),
-});
-const assign = (coordinator: number, nonce: number): ClientMessage => ({
-  type: "assign",
-  assign: new AssignRequest({ client, coordinator, nonce, signature }),
-});
-const refusal = (code: RefusalCode) => ({
-  type: "refusal" as const,
-  client,
-  timestamp: 1,
-  code,
-  coordinator: 1,
-});
-
-test.each([true, false])("a released page's copies become one inquiry (it can move: %s)", async (assigns) => {
-  const { events, relay } = scene();
-  events.notice(0, { ...notice, assigns });
-  const step = [assign(1, 3), submit(2), submit(1)];
-  expect(await relay(...step)).toHaveLength(3);
-  events.message(0, refusal(RefusalCode.NotCoordinator));
-  expect(await relay(...step, ...step)).toMatchObject([
-    { inquiry: { isOverdue: !assigns, requests: [{ timestamp: 1 }, { timestamp: 2 }] } },
-  ]);
-});
-
-test.each<[string, (stage: ReturnType<typeof scene>) => unknown]>([
-  ["has refused it", ({ events }) => events.message(0, refusal(RefusalCode.Busy))],
-  ["lacks it", ({ events }) => events.notice(0, { ...notice, lacks: [submit(1).request.digest] })],
-  ["needs it to answer", ({ events }) => events.notice(0, { ...notice, passed: [submit(1).request.digest] })],
-  ["becomes the coordinator", ({ relay }) => relay(assign(0, 2))],
-  ["has a new connection", ({ events }) => [events.down(0, new Error("cut")), events.notice(0, notice)]],
-  ["has 64 later ones", ({ relay }) => relay(...Array.from({ length: 64 }, (_, i) => submit(i + 2)))],
-])("a released page's request passes once more if the replica %s", async (_, happen) => {
-  const stage = scene();
-  stage.events.notice(0, notice);
-  await stage.relay(submit(1));
-  await happen(stage);
-  expect(await stage.relay(submit(1), submit(1))).toMatchObject([{ type: "submit" }, { type: "inquire" }]);
-});
-
-test.each([
-  { features: [], first: bareNotice },
-  { features: [TAKES_REPORTS], first: notice },
-])("copies pass to a replica that takes no inquiries, and from a page that inquires itself", async (row) => {
-  const { events, relay } = scene(row.features);
-  events.notice(0, row.first);
-  expect(await relay(submit(1), submit(1))).toMatchObject([{ type: "submit" }, { type: "submit" }]);
+test("a page that does not ask for reports gets no link, and is told the oldest accepted version", () => {
+  const open = vi.fn();
+  const owner = newOwner();
+  new RelayLinks({ open }, { client, hello }, owner).forward({ replica: 0, message: new Uint8Array(0) });
+  expect([open.mock.calls, owner.end.mock.calls]).toEqual([[], [[expect.stringContaining("is 0.9.0")]]]);
 });
 
 test("a link's attempts count as failed until one reaches the replica, and a further link ranks behind it", async () => {

@@ -1,3 +1,4 @@
+import { OLD_LIBRARY } from "@destiny/client/links/client-protocols";
 import type { Link, LinkSource } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
@@ -10,7 +11,6 @@ import {
   encodeRelayed,
   HANG_UP,
   type Relayed,
-  SIGNS_HELLOS,
   TAKES_REPORTS,
 } from "@destiny/core/wire/clients/relayed";
 import {
@@ -22,7 +22,6 @@ import {
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import type { Dial } from "./dial-queue.ts";
 import type { ProvedKey } from "./relay-places.ts";
-import { CopyFilter } from "./released/copy-filter.ts";
 
 /** Each new link costs a handshake, so a page may close all of its links once in this time, on average. */
 const HANG_UP_MILLIS = 1_000;
@@ -47,14 +46,12 @@ export class RelayLinks {
   readonly #pool: LinkSource;
   readonly #user: RelayUser;
   readonly #owner: LinksOwner;
-  readonly #links = new Map<ReplicaId, Pick<Link, "send" | "close">>();
+  readonly #links = new Map<ReplicaId, Link>();
   /** The newest challenge for each replica, until the page answers it. */
   readonly #challenges = new Map<ReplicaId, { readonly binding: Digest; answer(hello: Uint8Array): void }>();
   /** The replicas that the newest attempt of their link has not reached. */
   readonly #unreached = new Set<ReplicaId>();
-  /** Whether the client answers challenges. Pages up to version 0.5.0 do not. */
-  #signsHellos = false;
-  /** Pages up to version 0.7.0 get no reports of the queue, and so send no inquiries. */
+  /** A page that has not announced this would repeat its late requests instead of inquiring. */
   #takesReports = false;
   #hangUpsPaidAt = 0;
   /** The most links that the page has had at once. */
@@ -71,8 +68,8 @@ export class RelayLinks {
   forward({ replica, message }: Relayed): void {
     if (this.#isClosed) return;
     if (replica === HANG_UP) return this.#hangUp(new Reader(message).u16());
-    this.#signsHellos ||= replica === SIGNS_HELLOS;
     this.#takesReports ||= replica === TAKES_REPORTS;
+    if (!this.#takesReports) return this.#owner.end(`the page's ${OLD_LIBRARY}`);
     if (!this.#links.has(replica)) this.#dial(replica);
     if (message.length === 0) return;
     const answer = decodeChallenge(message);
@@ -128,10 +125,9 @@ export class RelayLinks {
         this.#challenges.set(replica, { binding, answer });
         pass(encodeChallenge(binding));
       });
-    const copies = this.#takesReports ? undefined : new CopyFilter(replica, (message) => link?.send(message));
-    const link: Link | null = this.#pool.open(replica, {
+    const link = this.#pool.open(replica, {
       ...this.#user,
-      ...(this.#signsHellos && { signHello }),
+      signHello,
       events: {
         up: (_, coordinator) => {
           this.#onReached(replica);
@@ -140,31 +136,21 @@ export class RelayLinks {
         },
         down: (_, { message }) => {
           claimed = undefined;
-          copies?.reset();
           this.#challenges.delete(replica);
           pass(encodeBroken(message));
         },
-        notice: (_, notice) => {
-          copies?.onNotice(notice);
-          pass(encodeNotice(notice, this.#takesReports));
-        },
-        message: (_, reply) => {
-          copies?.onReply(reply);
-          pass(encodeReplicaMessage(reply));
-        },
+        notice: (_, notice) => pass(encodeNotice(notice, true)),
+        message: (_, reply) => pass(encodeReplicaMessage(reply)),
         read: (_, reply) => pass(encodeReadReply(reply)),
       },
     });
     if (link === null) return;
-    this.#links.set(replica, {
-      send: (message) => (copies !== undefined && link.up ? copies.offer(message) : link.send(message)),
-      close: () => link.close(),
-    });
+    this.#links.set(replica, link);
     this.#linksMost = Math.max(this.#linksMost, this.#links.size);
     this.#owner.resized(this.#links.size);
   }
 
-  /** A replica also welcomes an unsigned hello, or that of another key, which would prove nothing. */
+  /** A replica also welcomes the hello of another key, which would prove nothing. */
   #keyIn(answer: Uint8Array): ProvedKey {
     const hello = isSignedHello(answer) ? decodeSignedHello(answer) : undefined;
     if (hello?.client !== this.#user.client) throw new DecodeError("no signed hello of the relay's client");

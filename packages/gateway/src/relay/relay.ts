@@ -60,13 +60,10 @@ export class Relay {
   readonly #place: Place;
   readonly #pieces: FramePieces;
   #heartbeats: NodeJS.Timeout;
-  /** The time between heartbeats that the page was told. Pages up to version 0.6.0 ask for none. */
+  /** The time between heartbeats that the page was told. Undefined until the page asks. */
   #paceMillis: number | undefined;
-  /**
-   * Heartbeats since the client's last request. Null until it acknowledges one: clients before version 0.3.0
-   * never do.
-   */
-  #unacknowledged: number | null = null;
+  /** Heartbeats since the client's last request. */
+  #unacknowledged = 0;
   #backlogBytes = 0;
   #hasEnded = false;
 
@@ -124,7 +121,7 @@ export class Relay {
   };
 
   #parse(bytes: Uint8Array, parser: Pick<FrameParser, "push">): boolean {
-    if (bytes.length === 0 || this.#unacknowledged !== null) this.#unacknowledged = 0;
+    this.#unacknowledged = 0;
     return unlessMalformed(() => parser.push(bytes)) === true;
   }
 
@@ -138,8 +135,8 @@ export class Relay {
   }
 
   #beat(): void {
-    if (this.#unacknowledged !== null) this.#unacknowledged += 1;
-    if ((this.#unacknowledged ?? 0) > UNACKNOWLEDGED_MAX) return void this.#channel.destroy();
+    this.#unacknowledged += 1;
+    if (this.#unacknowledged > UNACKNOWLEDGED_MAX) return void this.#channel.destroy();
     if (this.#paceMillis !== undefined) this.#setPace();
     this.#write(encodeHeartbeat(this.#pool.epochs.epoch));
   }

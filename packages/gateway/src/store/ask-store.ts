@@ -16,7 +16,7 @@ import {
 } from "@destiny/core/key-value/results";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { RouteContext } from "../backend/backend.ts";
-import { execute, requireApplications, sharingDeadline } from "../backend/execute.ts";
+import { execute, sharingDeadline } from "../backend/execute.ts";
 
 /** A result of the store, and the headers of its response. */
 export interface StoreAnswer<Result> {
@@ -33,7 +33,6 @@ export async function askStore<Type extends StoreResult["type"]>(
   type: Type,
   context: RouteContext,
 ): Promise<StoreAnswer<StoreResult & { readonly type: Type }>> {
-  requireApplications(context, "Ranges, revisions, transactions, watches, leases and locks");
   const body = encodeRequest(request);
   const remaining = sharingDeadline(hasShortResult(request) ? withShortResult(context) : context);
   for (let isQuery = onlyReads(request); ; isQuery = false) {

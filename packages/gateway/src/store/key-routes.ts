@@ -53,8 +53,7 @@ export function keyRoute(request: IncomingMessage, key: string, context: RouteCo
 
 /** Whether the gateway gives entity tags, and obeys `If-Match` and `If-None-Match`. */
 export function hasEntityTags({ backend }: RouteContext): boolean {
-  const { kind, hasApplications } = backend.service();
-  return kind === "store" && hasApplications;
+  return backend.service().kind === "store";
 }
 
 async function get(request: IncomingMessage, key: string, context: RouteContext): Promise<Answer> {

@@ -208,16 +208,6 @@ test("a foreign page reaches no route of the store", async () => {
     });
 });
 
-test("an older cluster refuses conditions and the new routes, and describes only its keys", async () => {
-  await open(["a"], { featureLevel: 2 });
-  expect((await bed.send("GET /kv/a")).headers.has("ETag")).toBe(false);
-  expect(await bed.ask("PUT /kv/a", "", { "If-Match": OLD })).toMatchObject({
-    code: "unsupported-condition",
-  });
-  expect(await bed.ask("GET /kv")).toMatchObject({ status: 501, code: "unsupported" });
-  expect(Object.keys(Object((await bed.ask("GET /openapi.json")).body).paths)).toEqual(["/kv/{key}"]);
-});
-
 test("the gateway has every route that its OpenAPI document describes", async () => {
   await open();
   const paths: Record<string, object> = Object((await bed.ask("GET /openapi.json")).body).paths;

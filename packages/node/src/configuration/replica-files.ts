@@ -8,7 +8,7 @@ export const FILES = {
   tlsKey: "tls.key",
   data: "data",
   signer: "signer",
-  /** The gateway's idempotency keys and their answers, below feature level 5. */
+  /** A journal of idempotency keys. The gateway only checks that its answers have expired. */
   idempotency: "gateway.idempotency",
   /** The present and former identities of the gateway. */
   gatewayIdentities: "gateway.identities",

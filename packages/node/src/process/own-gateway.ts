@@ -12,13 +12,13 @@ import { present } from "@destiny/core/kernel/invariant";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { quoted } from "@destiny/core/service/storage/entries";
-import { fromHex, toHex } from "@destiny/core/wire/hex";
+import { fromHex } from "@destiny/core/wire/hex";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ReplicaBackend, ReplicaContext } from "@destiny/gateway/backend/backend";
 import { EventStreams } from "@destiny/gateway/backend/event-streams";
 import { gatewayEvents } from "@destiny/gateway/backend/gateway-events";
 import { GatewayReads } from "@destiny/gateway/backend/gateway-reads";
-import { sessionlessIssuer } from "@destiny/gateway/backend/sessionless-receipts";
+import { receiptIssuer } from "@destiny/gateway/backend/receipts";
 import { replyOf } from "@destiny/gateway/backend/verified-reads";
 import { BearerToken } from "@destiny/gateway/http/bearer-token";
 import { HttpError } from "@destiny/gateway/http/http-error";
@@ -86,7 +86,6 @@ export class OwnGateway {
   /** The client of the present gateway key, and for a while those of former keys. */
   readonly #clients = new Set<Client>();
   #submitter: Submitter | undefined;
-  #idempotency: IdempotencyKeys | undefined;
 
   /** Throws `ConfigurationError` if the token file is invalid. */
   constructor(parts: GatewayParts) {
@@ -116,7 +115,6 @@ export class OwnGateway {
     this.#parts.own.setPort("http", undefined);
     await this.#listener.close();
     await Promise.all([...this.#clients].map((client) => client.close()));
-    await this.#idempotency?.close();
   }
 
   async #connect(): Promise<void> {
@@ -141,17 +139,15 @@ export class OwnGateway {
     // Close the former key's client only after the deadline of a request, because its commands may still be
     // answered.
     if (former !== undefined) setTimeout(() => void former.close(), limits.httpDeadlineMillis).unref();
-    const idempotency = {
+    const idempotency = new IdempotencyKeys({
       owner: ownerOf(fromHex(secrets.gatewaySeed), join(directory, FILES.idempotency)),
       identitiesFile: join(directory, FILES.gatewayIdentities),
-      cluster: toHex(cluster.cluster),
-      rules: client.rules,
       warn: (message: string) => logger.warn(message),
-    };
-    this.#idempotency = new IdempotencyKeys(idempotency, this.#idempotency);
+    });
+    await idempotency.checkJournals();
     const given = {
       relays: new ClientRelays(cluster, pool, clientsAndRelaysRoom(replica.configuration).relays),
-      idempotency: this.#idempotency,
+      idempotency,
       token: this.#token,
     };
     const backend = createBackend(this.#parts, client, given);
@@ -222,7 +218,7 @@ function createBackend(
       return answer;
     },
     prove: (key) => replica.prove(provableKey(replica.configuration, key)),
-    executeForReceipt: sessionlessIssuer(client, waitMillisMax),
+    executeForReceipt: receiptIssuer(client),
     epochs: replica.epochs,
     service: factsInForce(services, genesis, client.id),
     // After a reply, the client knows the newest epoch, which this replica may not have reached.

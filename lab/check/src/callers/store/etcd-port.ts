@@ -50,7 +50,7 @@ export class EtcdPort {
     // etcd's services read no other fact.
     const service = () => ({ kind: "store" }) as ServiceFacts;
     const backend = { ...verifiedBackend(client, () => true), service };
-    const store = new EtcdStore({ backend, deadlineMillis, rules: client.rules });
+    const store = new EtcdStore({ backend, deadlineMillis });
     this.store = store;
     this.#kv = new KvService(store);
     this.#watching = createWatchSettings(store, new OpenStreams(store.timing, PROGRESS_MILLIS), fail);

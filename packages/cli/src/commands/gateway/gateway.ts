@@ -1,5 +1,4 @@
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { BearerToken } from "@destiny/gateway/http/bearer-token";
 import { FileKeyring } from "@destiny/node/configuration/file-keyring";
 import type { HostPort } from "@destiny/node/genesis/genesis";
@@ -22,7 +21,6 @@ import { keepClientFile } from "../../cluster/keep-client-file.ts";
 import { type CallerFlags, callerOptions, readCaller } from "../../gateway/caller-flags.ts";
 import { type EtcdFlags, etcdOptions, etcdSettingsOf } from "../../gateway/etcd-flags.ts";
 import { checkExposure, checkSealingExposure, parseListenAddress } from "../../gateway/listen-address.ts";
-import { lockIdempotencyFile } from "../../gateway/released/lock-idempotency-file.ts";
 import { type TlsFlags, tlsFilesOf, tlsOptions } from "../../gateway/tls-flags.ts";
 import { idempotencyOptions } from "../../options/idempotency-flags.ts";
 import { checkReplica, decimal, whole } from "../../options/options.ts";
@@ -101,7 +99,7 @@ function workOptions(): Option[] {
   return [
     new Option(
       "--program <file>",
-      "module of the service, for a cluster below feature level 4 or with plain replies; other clusters describe their service",
+      "module of the service, for a cluster with plain replies; other clusters describe their service",
     ),
     ...idempotencyOptions(),
     new Option("--deadline <seconds>", "how long a request waits for the cluster")
@@ -145,8 +143,6 @@ async function gateway(options: GatewayOptions): Promise<void> {
     tlsFiles && new (await import("@destiny/gateway/http/gateway-tls")).GatewayTls(tlsFiles, log.logger);
   const settings = await settingsOf(options, (message) => log.logger.warn(message));
   const stopping = interruption();
-  if (!rulesOf(findCluster(options)).idempotencyKeys)
-    lockIdempotencyFile(settings.idempotency.owner.journal, (message) => log.logger.warn(message));
   const running = await StandaloneGateway.open({
     ...settings,
     ...etcdSettings,

@@ -100,10 +100,6 @@ async function importEtcd(url: string | undefined, options: ImportOptions): Prom
 
 async function copy(source: EtcdSource, store: EtcdStore, options: ImportOptions): Promise<ImportReport> {
   const target = await ImportTarget.open(store);
-  if (!target.canClose)
-    note(
-      "warning: below feature level 6, the store serves its clients during the import: stop them, or run destiny upgrade first",
-    );
   const { parameters } = (await remoteEpoch(descriptionPath(options))).genesis;
   const shareBytes = parameters.shares?.[readExposedClientId(options.key)] ?? parameters.shareBytes;
   const signal = interruption();

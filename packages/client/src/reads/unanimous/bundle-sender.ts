@@ -17,8 +17,8 @@ import { VouchSignatures } from "../../proofs/vouch-signatures.ts";
 import type { Ranking } from "../../ranking/ranking.ts";
 import type { ClientKey } from "../../users/client-key.ts";
 import type { ReadLinks } from "../read-links.ts";
+import { MissingHostKeys } from "./missing-host-keys.ts";
 import { ReadAccount } from "./read-account.ts";
-import { MissingHostKeys } from "./released/missing-host-keys.ts";
 
 /** A bundle without an answer is forgotten after this time. */
 export const BUNDLE_MILLIS_MAX = 2_000;
@@ -46,7 +46,6 @@ export interface ReadingClient {
   readonly ranking: Ranking;
   readonly isLinked: boolean;
   /** Whether the members of the epoch can sign a bundle together with others. */
-  readonly takesPaths: boolean;
   readonly timing: Timing;
   submit(operation: Uint8Array): Promise<unknown>;
 }
@@ -105,7 +104,7 @@ export class BundleSender {
 
   /** Needs {@link canVerify} and a linked client. Calls `done` once and later, unless {@link reset} comes first. */
   send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
-    const { timing, coordinator, takesPaths } = this.client;
+    const { timing, coordinator } = this.client;
     const { signatures, links } = this.#epoch ?? this.#enterEpoch();
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
     const expected = expectedCallerOf(signatures.cluster, this.client.key);
@@ -113,7 +112,7 @@ export class BundleSender {
       epoch: signatures.cluster.epoch ?? 0,
       nonce,
       needsPosition,
-      takesPaths,
+      takesPaths: true,
       queries,
       expected,
     });

@@ -1,4 +1,3 @@
-import type { Rules } from "../../kernel/rules.ts";
 import { ANNOUNCE_KIND, CANCEL_KIND, RESERVE_KIND } from "../../wire/attachments.ts";
 import { USERS_KIND } from "../../wire/clients/user-operations.ts";
 
@@ -49,9 +48,9 @@ export function encodeOperation(kind: OperationKind, body: Uint8Array): Uint8Arr
   return operation;
 }
 
-/** Encodes an operation of the kind `Query` again, so that replicas keep no result if the rules allow that. */
-export function asRead(query: Uint8Array, rules: Rules): Uint8Array {
-  return encodeOperation(rules.unkeptReads ? OperationKind.Read : OperationKind.Query, query.subarray(1));
+/** Encodes an operation of the kind `Query` again, so that replicas keep no result. */
+export function asRead(query: Uint8Array): Uint8Array {
+  return encodeOperation(OperationKind.Read, query.subarray(1));
 }
 
 /** Splits an operation into its kind and a view of its body. Returns null if the kind is unknown. */

@@ -46,7 +46,7 @@ export function decodeBroken(message: Uint8Array): string | undefined {
 /** How often a gateway sends a heartbeat to each client that it relays for. */
 export const HEARTBEAT_MILLIS = 1_000;
 
-/** The replica id in a heartbeat. No replica has this id, so older clients ignore heartbeats. */
+/** The replica id in a heartbeat. No replica has this id. */
 const NO_REPLICA = 0xffff;
 
 /** The frame by which a gateway shows that it runs, and names the newest epoch that it knows. */
@@ -65,15 +65,14 @@ export function isHeartbeat({ replica }: Relayed): boolean {
 }
 
 /**
- * The recipient of the empty message by which a page announces that it answers challenges. No replica has
- * this id, so older gateways ignore the message.
+ * The recipient of the empty message by which a page announces that it answers challenges. Only gateways of
+ * 0.9.0 wait for the message.
  */
 export const SIGNS_HELLOS: ReplicaId = 0xfffe;
 
 /**
  * The recipient of the empty message by which a page leaves the time between heartbeats to the gateway. Under
- * the same id the gateway names that time in milliseconds, as the text of {@link encodeBroken}. A gateway that
- * does so also knows {@link HANG_UP}.
+ * the same id the gateway names that time in milliseconds, as the text of {@link encodeBroken}.
  */
 export const PACE: ReplicaId = 0xfffd;
 /** The longest time between heartbeats that a gateway may name. */
@@ -87,7 +86,7 @@ export const HANG_UP: ReplicaId = 0xfffc;
 
 /**
  * The recipient of the empty message by which a page asks for the optional members of notices. Such a page
- * inquires about late requests instead of repeating them. Gateways up to version 0.7.0 ignore the message.
+ * inquires about late requests instead of repeating them. A gateway serves no other page.
  */
 export const TAKES_REPORTS: ReplicaId = 0xfffb;
 
@@ -96,11 +95,10 @@ export const TAKES_REPORTS: ReplicaId = 0xfffb;
  * in hexadecimal. The gateway's first message is the relay's name. All other messages carry frames.
  */
 export const RELAY_SOCKET = {
-  protocol: "destiny-relay",
-  /** Under this subprotocol, which gateways up to 0.7.0 lack, a frame may span several messages of the page. */
-  piecesProtocol: "destiny-relay-2",
+  /** A frame may span several messages of the page. */
+  protocol: "destiny-relay-2",
   helloPrefix: "hello.",
   tokenPrefix: "bearer.",
-  /** A page sends a longer frame in pieces or as a request. The gateway limits both for all pages together. */
+  /** A page sends a longer frame in pieces. The gateway limits both for all pages together. */
   messageBytesMax: 32_768,
 } as const;

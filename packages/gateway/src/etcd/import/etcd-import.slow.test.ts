@@ -35,7 +35,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 async function openStore(token?: BearerToken) {
   const memory = new StoreInMemory();
-  const bed = await GatewayBed.open(memory, { featureLevel: 5 });
+  const bed = await GatewayBed.open(memory);
   const context = { ...bed.context, deadlineMillis: 60_000 };
   const listen = { host: "127.0.0.1", port: 0 };
   const server = await openEtcdServer({
@@ -132,7 +132,6 @@ test.each<[string, (prepared: Prepared) => unknown]>([
     "may not write all keys",
     ({ to }) => to.memory.service.restrict([{ clients: "anyone", read: [""], write: ["a"] }]),
   ],
-  ["needs feature level 5", ({ to }) => Object.assign(to.memory, { featureLevel: 4 })],
   [
     "was written",
     ({ from, source }) => vi.spyOn(source, "grantedTtl").mockImplementation(() => from.ask("kv/put", A)),
@@ -207,15 +206,6 @@ test("only a command of a client that may write all keys closes the store", () =
   memory.service.restrict([{ clients: "anyone", read: [""], write: ["a"] }]);
   expect(() => memory.apply(begin)).toThrow("ACCESS_DENIED");
   expect(memory.service.isImporting).toBe(false);
-});
-
-test("at feature level 5 the store stays open, and a failed import says so", async () => {
-  const { from, to, run, duringCopy } = await prepare();
-  to.memory.featureLevel = 5;
-  duringCopy(() => from.ask("kv/put", A));
-  await expect(run()).rejects.toThrow("serves only a part");
-  expect(to.memory.service.isImporting).toBe(false);
-  expect(await run()).toMatchObject({ keys: 2, leases: 1 });
 });
 
 test.each(["before", "during"])(

@@ -60,8 +60,7 @@ export class EtcdImport {
     let state = `Nothing was changed${target.wasClosed ? ", and an earlier import is still unfinished" : ""}`;
     try {
       const survey = await this.#check();
-      const served = target.canClose ? "no calls" : "only a part of the data";
-      state = `The import is unfinished, and the store serves ${served} until you ${AGAIN}`;
+      state = `The import is unfinished, and the store serves no calls until you ${AGAIN}`;
       await target.begin(survey.revision);
       const deleted = this.#options.replaces ? await target.deleteKeys() : 0;
       await this.#copyAll(survey.revision);

@@ -6,7 +6,6 @@ import { formatBytes } from "@destiny/system/files/format-bytes";
 import { HttpError } from "../../http/http-error.ts";
 import { grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
-import { isUnknownRequest } from "../level-error.ts";
 import { type Int64, leaseIdOf } from "../messages.ts";
 import type { SourceSurvey } from "./source-survey.ts";
 
@@ -17,17 +16,13 @@ const COUNT = { type: "range", keys: ALL, revision: 0, take: 0, withValues: fals
 export class ImportTarget {
   /** Sends requests as steps of this import. */
   readonly store: EtcdStore;
-  /** Whether the store refuses other calls during an import, which it does from feature level 6. */
-  canClose = true;
   /** Whether an earlier import was unfinished when this one was opened. */
   wasClosed = false;
   #phase: ImportPhase = "check";
 
   private constructor(store: EtcdStore) {
     const id = randomInt(NUMBER_MAX);
-    this.store = store.wrapped((request) =>
-      this.canClose ? encodeImportStep(this.#phase, id, request) : request,
-    );
+    this.store = store.wrapped((request) => encodeImportStep(this.#phase, id, request));
   }
 
   /** Rejects unless the store can take an import from this client. */
@@ -37,9 +32,6 @@ export class ImportTarget {
       if (!(error instanceof HttpError && error.code === "importing")) throw error;
       target.wasClosed = true;
     });
-    target.canClose = await isKnown(target.store.revision());
-    if (!(await isKnown(target.store.ask({ type: "size" }, "size"))))
-      throw new Error("an import needs feature level 5: run destiny upgrade");
     // The store checks the rights for the branch that does not run too.
     const failure = [{ type: "delete", keys: ALL, withPrevious: false }] as const;
     await target.store.ask({ type: "transaction", compare: [], success: [], failure }, "transaction");
@@ -126,11 +118,4 @@ export class ImportTarget {
       start = next;
     }
   }
-}
-
-function isKnown(answer: Promise<unknown>): Promise<boolean> {
-  return answer.then(
-    () => true,
-    (error: unknown) => !isUnknownRequest(error) && Promise.reject(error),
-  );
 }

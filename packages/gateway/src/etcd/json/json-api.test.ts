@@ -27,7 +27,7 @@ const clients: { destroy(): unknown }[] = [];
 
 async function open(options: Partial<EtcdServerOptions> = {}): Promise<void> {
   store = new StoreInMemory();
-  bed = await GatewayBed.open(store, { featureLevel: 5 });
+  bed = await GatewayBed.open(store);
   const unexpected = (error: unknown): void => void bed.unexpected.push(error);
   const listen = { host: "127.0.0.1", port: 0 };
   server = await openEtcdServer({ ...bed.context, listen, callsMax: 16, unexpected, ...options });
@@ -248,7 +248,7 @@ test("a long range in a transaction gives the same JSON as a short one, and brea
   await expect(ask("/v3/kv/txn", {})).rejects.toThrow("aborted");
 });
 
-test("a full quota or disk raises the alarm NOSPACE until there is room, and level 4 has a status without sizes", async () => {
+test("a full quota or disk raises the alarm NOSPACE until there is room", async () => {
   await open();
   const alarms = async (): Promise<unknown> => (await ask("/v3/maintenance/alarm", {})).alarms;
   store.size = { ...store.size, quotaBytes: 1_050 };
@@ -272,8 +272,6 @@ test("a full quota or disk raises the alarm NOSPACE until there is room, and lev
   expect(await alarms()).toBeUndefined();
   store.size = { ...store.size, diskRoomBytes: 0 };
   expect(await alarms()).toHaveLength(1);
-  store.featureLevel = 4;
-  expect(await ask("/v3/maintenance/status", {})).toMatchObject({ status: 200, dbSize: "1" });
 });
 
 test("a gateway without answers of the cluster is alive but not healthy, and a watch of its health sees it recover", async () => {

@@ -1,19 +1,37 @@
 import type { Interval } from "@destiny/core/key-value/bytes";
 import { decodeChanges, FULL_PAGE } from "@destiny/core/key-value/etcd/past-changes";
+import type { WholeChange } from "@destiny/core/key-value/etcd/results";
 import type { ChangePage } from "@destiny/core/service/interface/service-traits";
 import { pause } from "@destiny/system/time/waits";
 import type { GatewayEvents } from "../../backend/gateway-events.ts";
 import { etcdError } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { RETRY_MILLIS } from "../repeat.ts";
-import type { NewChanges, NewPage, ReaderPosition } from "./new-changes.ts";
 import { filterOf, type Scope } from "./watch-scope.ts";
 
 /** A faulty replica can send true but short pages. After this time, a query reads up to a wanted revision. */
 const WANTED_MILLIS = 1_000;
 
+/** The selected changes up to the event `last`, and so all of them up to the revision `through`. */
+interface NewPage {
+  readonly changes: readonly WholeChange[];
+  readonly last: number;
+  readonly through: number;
+  /** Whether the reader is probably behind. */
+  readonly isFull: boolean;
+}
+
+/** How far a reader has read, and how far it must read even if none of its keys has changed. */
+export interface ReaderPosition {
+  /** The number of an event. */
+  examined: number;
+  /** Revisions. */
+  through: number;
+  wanted: number;
+}
+
 /** Gets the new changes of one key or prefix as certified pages, which need no slot. */
-export class CertifiedChanges implements NewChanges {
+export class CertifiedChanges {
   readonly #store: EtcdStore;
   readonly #scope: Scope;
   readonly #position: Readonly<ReaderPosition>;
@@ -47,6 +65,7 @@ export class CertifiedChanges implements NewChanges {
     return due !== undefined;
   }
 
+  /** Waits for the page after the reader's position. Resolves with null if a query must read that page. */
   async next(): Promise<NewPage | null> {
     if (this.#isOverdue()) return null;
     const page = await this.#awaitPage();
@@ -59,6 +78,7 @@ export class CertifiedChanges implements NewChanges {
     return { changes: decodeChanges(encoded), last, through, isFull };
   }
 
+  /** Called when the reader wants a later revision. */
   onWanted(): void {
     if (this.#asked === 0) this.#waiting.abort();
   }

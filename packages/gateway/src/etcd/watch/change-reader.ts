@@ -1,18 +1,16 @@
 import { CursorTooOldError } from "@destiny/client/client-errors";
+import { joinBytes } from "@destiny/core/kernel/bytes";
 import { contains, type Interval, intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
 import type { EtcdRequest } from "@destiny/core/key-value/etcd/requests";
-import type { EtcdResult, WholeChange } from "@destiny/core/key-value/etcd/results";
+import type { EtcdAnswer, EtcdResult, WholeChange } from "@destiny/core/key-value/etcd/results";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { ofType } from "../../store/ask-store.ts";
 import { etcdError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { keyValueOf, type WatchEvent } from "../messages.ts";
-import { queriedChanges } from "../released/queried-changes.ts";
 import { repeated } from "../repeat.ts";
-import { CertifiedChanges } from "./certified-changes.ts";
-import { type ChangePages, wholeChanges } from "./change-pages.ts";
-import type { NewChanges, ReaderPosition } from "./new-changes.ts";
-import { WatchedEvents } from "./watched-events.ts";
+import { CertifiedChanges, type ReaderPosition } from "./certified-changes.ts";
+import { filterOf } from "./watch-scope.ts";
 
 /** The memory of a change, apart from its encoded size. */
 const CHANGE_OVERHEAD_BYTES = 512;
@@ -61,10 +59,9 @@ export class ChangeReader {
   readonly #position: ReaderPosition;
   /** The changes of a revision that may have more. */
   #partial: KeyChange[] = [];
-  /** The events of all keys, while the reader passes a part that has left the history. */
-  #gap: WatchedEvents | undefined;
-  readonly #news: NewChanges;
-  readonly #pages: ChangePages;
+  /** Ends the stream of events by which the reader passes a part that has left the history. */
+  #gap: AbortController | undefined;
+  readonly #news: CertifiedChanges;
 
   constructor(
     store: EtcdStore,
@@ -75,10 +72,7 @@ export class ChangeReader {
     this.#selection = selection;
     this.#position = { examined: after, through: 0, wanted: 0 };
     this.#sink = sink;
-    const pages = wholeChanges((request) => this.#ask(request), selection.withValues);
-    [this.#news, this.#pages] = store.rules.followedReads
-      ? [new CertifiedChanges(store, selection, this.#position), pages]
-      : queriedChanges(store, selection.keys, this.#position, pages);
+    this.#news = new CertifiedChanges(store, selection, this.#position);
   }
 
   /** All changes up to this revision are delivered. */
@@ -125,22 +119,15 @@ export class ChangeReader {
    * Delivers one page of the history, and resolves with whether that was the last. Rejects with a
    * {@link CompactedError} or the store's error.
    */
-  async readPage(feed: "feed" | "largeFeed" = "feed"): Promise<boolean> {
+  async readPage(type: "feed" | "largeFeed" = "feed"): Promise<boolean> {
     try {
-      const type = this.#pages.requestType(feed);
       const { revision, answer } = await this.#ask({
         type,
         ...this.#selection,
         after: this.#position.examined,
       });
       if (answer.type === "failed") await this.#passGap(answer.compacted);
-      else {
-        const page = await this.#pages.deliver(answer, {
-          complete: (through) => this.#complete(through),
-          add: (change) => this.#partial.push(keyChangeOf(change)),
-        });
-        this.#endPage(page);
-      }
+      else await this.#deliver(ofType(answer, "feed"));
       return this.through >= revision;
     } catch (error) {
       return this.#onFailure(error);
@@ -151,7 +138,24 @@ export class ChangeReader {
   close(): void {
     this.isClosed = true;
     this.#news.close();
-    this.#gap?.close();
+    this.#gap?.abort();
+  }
+
+  async #deliver(page: EtcdAnswer & { readonly type: "feed" }): Promise<void> {
+    for (const change of page.changes) {
+      this.#complete(change.revision - 1);
+      const lacksRoom = change.lacksValue && this.#selection.withValues && page.changes.length === 1;
+      const whole = lacksRoom ? await this.#withPrevious(change) : change;
+      this.#partial.push(keyChangeOf(whole));
+    }
+    this.#endPage(page);
+  }
+
+  /** Reads a previous value that was too large for one result with the new value. */
+  async #withPrevious(change: WholeChange): Promise<WholeChange> {
+    const keys = { start: change.key, end: joinBytes(change.key, [0]) };
+    const { answer } = await this.#ask({ type: "changes", keys, after: change.number - 1, withValues: true });
+    return answer.type === "changes" ? { ...change, ...answer.changes[0] } : change;
   }
 
   async #onFailure(error: unknown): Promise<false> {
@@ -192,17 +196,28 @@ export class ChangeReader {
     );
     const { after, compacted } = ofType(answer, "located");
     this.#checkOpen();
-    this.#news.onGap?.();
-    this.#gap = new WatchedEvents(this.#store.events, { keys: ALL_KEYS, after: this.#position.examined });
-    for (; this.#position.examined < after; this.#gap.advance()) {
-      const event = await this.#gap.peek();
-      this.#checkOpen();
-      if (event.number <= after && contains(this.#selection.keys, event.key))
-        this.#sink.lose(event, compacted);
-      this.#position.examined = Math.min(event.number, after);
-    }
-    this.#gap.close();
+    if (this.#position.examined < after) await this.#loseThrough(after, compacted);
     this.#complete(revision - 1);
+  }
+
+  /** Reports the selected events up to the number `last` as lost. */
+  async #loseThrough(last: number, compacted: number): Promise<void> {
+    const position = this.#position;
+    this.#gap = new AbortController();
+    const events = this.#store.events.read({
+      after: position.examined,
+      filter: filterOf(ALL_KEYS),
+      signal: this.#gap.signal,
+      present: (event) => event,
+    });
+    for await (const event of events) {
+      this.#checkOpen();
+      if (event.number <= last && contains(this.#selection.keys, event.key))
+        this.#sink.lose(event, compacted);
+      position.examined = Math.min(event.number, last);
+      if (position.examined === last) return;
+    }
+    throw etcdError("stopped");
   }
 
   /** Asks until the cluster answers. */

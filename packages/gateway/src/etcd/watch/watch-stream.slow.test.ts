@@ -1,6 +1,6 @@
 import { PassThrough } from "node:stream";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ETCD_LIMITS } from "@destiny/core/key-value/limits";
+import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
@@ -20,8 +20,8 @@ import { WatchMemory } from "./watch-memory.ts";
 import { type WatchSettings, WatchStream } from "./watch-stream.ts";
 
 const LARGE = Buffer.alloc(250_000);
-/** At feature level 4, so many puts of `LARGE` to one key displace all earlier changes. */
-const DISPLACING = Math.ceil(ETCD_LIMITS.historyBytesMax / LARGE.length) + 2;
+/** So many puts of `LARGE` have 34 MB. */
+const LARGE_PUTS = 137;
 
 interface Response {
   readonly header: Header;
@@ -37,7 +37,7 @@ const closers: (() => void)[] = [];
 
 beforeEach(async () => {
   memory = new StoreInMemory();
-  bed = await GatewayBed.open(memory, { featureLevel: 4 });
+  bed = await GatewayBed.open(memory);
   const store = new EtcdStore(bed.context);
   settings = {
     store,
@@ -159,33 +159,23 @@ function eachRevision(count: number): number[][] {
   return Array.from({ length: count }, (_, index) => [index + 2]);
 }
 
-test.each([
-  { level: 5, each: 1 },
-  { level: 6, each: 0 },
-])(
-  "at level $level, 200 watches need $each stream of events and $each query, and get one revision in a response",
-  async ({ level, each }) => {
-    memory.featureLevel = level;
-    const streams = vi.spyOn(bed.context.backend.events, "read");
-    const client = new Client();
-    await put(["k/7"]);
-    for (let i = 0; i < 199; i += 1) await client.watch(`k/${i}`);
-    await client.watch("k/7", { rangeEnd: Buffer.from("k/71"), startRevision: 2, prevKv: true });
-    await nextTurn();
-    const queries = vi.spyOn(memory, "query");
-    await put(["k/7", "k/70", "k/71", "k/7"]);
-    await nextTurn();
-    expect(queries).toHaveBeenCalledTimes(each);
-    expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toHaveLength(each);
-    expect([7, 8, 199].map((id) => client.revisionsOf(id))).toEqual([[[3], [6]], [], [[2], [3], [4], [6]]]);
-    const previous = (id: number): unknown =>
-      client.responses.findLast(({ watchId }) => watchId === id)?.events?.[0]?.prevKv;
-    expect([previous(7), previous(199)]).toMatchObject([null, { modRevision: 3, value: Buffer.alloc(1) }]);
-    for (const close of closers.splice(0)) close();
-    await nextTurn();
-    expect(streams.mock.calls.filter(([{ signal }]) => !signal?.aborted)).toEqual([]);
-  },
-);
+test("200 watches need no stream of events and no query, and get one revision in a response", async () => {
+  const streams = vi.spyOn(bed.context.backend.events, "read");
+  const client = new Client();
+  await put(["k/7"]);
+  for (let i = 0; i < 199; i += 1) await client.watch(`k/${i}`);
+  await client.watch("k/7", { rangeEnd: Buffer.from("k/71"), startRevision: 2, prevKv: true });
+  await nextTurn();
+  const queries = vi.spyOn(memory, "query");
+  await put(["k/7", "k/70", "k/71", "k/7"]);
+  await nextTurn();
+  expect(queries).not.toHaveBeenCalled();
+  expect(streams).not.toHaveBeenCalled();
+  expect([7, 8, 199].map((id) => client.revisionsOf(id))).toEqual([[[3], [6]], [], [[2], [3], [4], [6]]]);
+  const previous = (id: number): unknown =>
+    client.responses.findLast(({ watchId }) => watchId === id)?.events?.[0]?.prevKv;
+  expect([previous(7), previous(199)]).toMatchObject([null, { modRevision: 3, value: Buffer.alloc(1) }]);
+});
 
 test("narrower access rules end only the watches that they forbid", async () => {
   const client = new Client();
@@ -229,30 +219,26 @@ test("writers do not overtake a watch whose reads stall for 34 MB, and do not wa
   await client.watch("a", { prevKv: true });
   const stall = resumed.wait();
   delayReads(() => stall);
-  for (let i = 0; i < DISPLACING; i += 1) await put(["a"], LARGE);
+  for (let i = 0; i < LARGE_PUTS; i += 1) await put(["a"], LARGE);
   resumed.notify();
   await client.progress();
-  expect(client.revisionsOf(0)).toEqual(eachRevision(DISPLACING));
+  expect(client.revisionsOf(0)).toEqual(eachRevision(LARGE_PUTS));
 });
 
-test.each([5, 6])(
-  "at level %i, watches get changes whose events have expired, and then the writes of others",
-  async (level) => {
-    memory.featureLevel = level;
-    const client = new Client();
-    const other = new EtcdStore(bed.context);
-    await client.watch("a");
-    await client.progress();
-    bed.expired = 3;
-    await put(["a", "a"], Buffer.from("old"), other);
-    await client.watch("a", { startRevision: 2 });
-    await client.progress();
-    await put(["a"], Buffer.from("new"), other);
-    await expect
-      .poll(() => [0, 1].map((id) => client.revisionsOf(id)))
-      .toEqual([eachRevision(3), eachRevision(3)]);
-  },
-);
+test("watches get changes whose events have expired, and then the writes of others", async () => {
+  const client = new Client();
+  const other = new EtcdStore(bed.context);
+  await client.watch("a");
+  await client.progress();
+  bed.expired = 3;
+  await put(["a", "a"], Buffer.from("old"), other);
+  await client.watch("a", { startRevision: 2 });
+  await client.progress();
+  await put(["a"], Buffer.from("new"), other);
+  await expect
+    .poll(() => [0, 1].map((id) => client.revisionsOf(id)))
+    .toEqual([eachRevision(3), eachRevision(3)]);
+});
 
 test("a page that names too low a revision does not hold its change back", async () => {
   const readChanges = bed.readChanges.bind(bed);
@@ -289,32 +275,22 @@ test("a query reads the changes that the replicas cannot certify", async () => {
   await expect.poll(() => client.revisionsOf(0)).toEqual([[2]]);
 });
 
-test("at level 5, a watch gets a write of its own gateway without waiting for the certified event", async () => {
-  memory.featureLevel = 5;
-  const silent = { [Symbol.asyncIterator]: () => ({ next: () => new Promise(() => undefined) }) };
-  vi.spyOn(bed.context.backend.events, "read").mockReturnValue(silent as never);
-  const client = new Client();
-  await client.watch("a");
-  await client.progress();
-  await put(["a"]);
-  await expect.poll(() => client.revisionsOf(0)).toEqual([[2]]);
-});
-
-test("at level 4, when writers displace the history, only watches that lose a change end, and progress is reported", async () => {
-  memory.featureLevel = 4;
+test("when a compaction overtakes the feed, only watches that lose a change end, and progress is reported", async () => {
   const client = new Client();
   const resumed = new Notifier();
   for (const key of ["a", "b"]) await client.watch(key);
   await client.progress();
   const stall = resumed.wait();
   delayReads(() => stall);
-  for (let i = 0; i < DISPLACING; i += 1) await put(["b"], LARGE, new EtcdStore(bed.context));
+  for (const key of ["b", "b", "c"]) await put([key], LARGE, new EtcdStore(bed.context));
+  memory.apply(encodeEtcdRequest({ type: "compact", revision: 4 }));
+  memory.eraseCompacted();
   resumed.notify();
-  expect(await client.progress()).toBe(DISPLACING + 1);
+  expect(await client.progress()).toBe(4);
   expect(client.cancellations).toMatchObject([{ watchId: 1, compactRevision: expect.any(Number) }]);
   await put(["a"]);
   await client.progress();
-  expect(client.revisionsOf(0)).toEqual([[DISPLACING + 2]]);
+  expect(client.revisionsOf(0)).toEqual([[5]]);
 });
 
 test("a stream that requires a leader outlasts an idle cluster, and ends when the cluster is silent", async () => {

@@ -26,11 +26,9 @@ export async function askFacts(
 ): Promise<ServiceFacts> {
   const { cluster } = client;
   if (rulesOf(cluster).certifiedDescriptions && cluster.replyScheme.kind !== "plain")
-    return factsOnDemand(await readDescription(client, signal), callerOf(client.key), cluster)();
-  const { isStore, featureLevel } = await guessFacts(client, signal);
-  return factsOnDemand(isStore ? { id: KEY_VALUE } : (program ?? {}), callerOf(client.key), {
-    featureLevel,
-  })();
+    return factsOnDemand(await readDescription(client, signal), callerOf(client.key))();
+  const { isStore } = await guessFacts(client, signal);
+  return factsOnDemand(isStore ? { id: KEY_VALUE } : (program ?? {}), callerOf(client.key))();
 }
 
 async function readDescription({ cluster, reader }: Client, signal: AbortSignal): Promise<KnownService> {

@@ -1,5 +1,4 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Service } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
@@ -18,11 +17,11 @@ export function factsInForce(
 ): () => ServiceFacts {
   let known: { readonly service: Service | null; readonly facts: () => ServiceFacts } | undefined;
   return () => {
-    const { service = null, genesis: inForce = genesis } = services.current ?? {};
+    const service = services.current?.service ?? null;
     if (known?.service !== service)
       known = {
         service,
-        facts: factsOnDemand(service ?? services.preview(genesis), caller, inForce.parameters),
+        facts: factsOnDemand(service ?? services.preview(genesis), caller),
       };
     return known.facts();
   };
@@ -31,14 +30,10 @@ export function factsInForce(
 /**
  * Returns a function that describes one service. The description is computed at the first call, and cached.
  */
-export function factsOnDemand(
-  service: Pick<Service, "id" | "describe">,
-  caller: Digest,
-  parameters: Parameters<typeof rulesOf>[0],
-): () => ServiceFacts {
+export function factsOnDemand(service: Pick<Service, "id" | "describe">, caller: Digest): () => ServiceFacts {
   let facts: ServiceFacts | undefined;
   const describe = (): ServiceFacts => {
-    const common = { caller: toHex(caller), hasApplications: rulesOf(parameters).applications };
+    const common = { caller: toHex(caller) };
     if (service.describe !== undefined) return { kind: "functions", ...service.describe(), ...common };
     const { name = "unnamed service", version = "" } = service.id ?? {};
     return {

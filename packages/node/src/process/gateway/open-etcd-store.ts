@@ -22,7 +22,6 @@ async function openEtcdStore(client: Client, deadlineMillis: number): Promise<Et
   const facts = await askFacts(client, undefined, AbortSignal.timeout(deadlineMillis));
   return new EtcdStore({
     deadlineMillis,
-    rules: client.rules,
     backend: { ...verifiedBackend(client, () => facts.kind === "store"), service: () => facts },
   });
 }

@@ -159,7 +159,6 @@ export class StandaloneGateway {
     await Promise.all([this.#http, this.#etcd, ...this.#metricsListeners].map((server) => server?.close()));
     this.#watch.close();
     await Promise.all([this.#client.close(), this.#users?.close()]);
-    await this.context.backend.idempotency.close();
   }
 
   #enterEpoch({ sealingKeys }: StandaloneOptions): void {
@@ -188,7 +187,7 @@ export class StandaloneGateway {
     const watch = this.#watch;
     const { context } = this;
     const route: GatewayOptions["answer"] = this.#users?.answer ?? ((request) => dataRoute(request, context));
-    await Promise.all([watch.learning, context.backend.idempotency.open()]);
+    await Promise.all([watch.learning, context.backend.idempotency.checkJournals()]);
     this.#http = await HttpGateway.open({
       listen,
       setting: "--listen",
@@ -241,7 +240,6 @@ export class StandaloneGateway {
       progressMillis,
       allMetrics: this.context.backend.metrics,
       warn: (message) => logger.warn(message),
-      rules: this.#client.rules,
       learning: () => this.#watch.learning,
       unexpected: (err) => logger.error({ err }, "unexpected"),
     });
@@ -268,7 +266,6 @@ export class StandaloneGateway {
     logger,
   }: StandaloneOptions): GatewayBackend {
     const client = this.#client;
-    const { cluster } = client.cluster;
     client.calls.configure({ waitMillisMax: deadlineMillis / 4, hasRemoteCallers: true });
     if (coordinator === "nearest") spreadWhenAdvised(client);
     const warn = (message: string): void => logger.warn(message);
@@ -288,12 +285,7 @@ export class StandaloneGateway {
         streamsMax: requestsMax,
         unexpected: (err) => logger.error({ err }, "unexpected"),
       }),
-      idempotency: new IdempotencyKeys({
-        ...idempotency,
-        cluster: toHex(cluster),
-        rules: client.rules,
-        warn,
-      }),
+      idempotency: new IdempotencyKeys({ ...idempotency, warn }),
       status: () => this.#status(),
       unreadiness: () =>
         this.#listens ? this.#watch.unreadiness() : ["not all ports of the gateway listen"],

@@ -7,7 +7,7 @@ import {
   scriptedHandover,
 } from "@destiny/testkit/client/scripted-epochs";
 import { expect, test } from "vitest";
-import type { PageSource } from "../../../epochs/epoch-follower.ts";
+import type { PageSource } from "../../epochs/epoch-follower.ts";
 import { MissingHostKeys } from "./missing-host-keys.ts";
 
 const saved = { ...describeEpoch(1, FIRST_KEYS), featureLevel: 6 };

@@ -1,21 +1,22 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { VOUCHING_MEMBERS_MAX } from "@destiny/core/wire/clients/unanimous-reads";
 import { decodeHandover } from "@destiny/core/wire/members/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Timing } from "@destiny/system/time/running-time";
-import type { ClusterDescription } from "../../../cluster-description.ts";
-import { readNextDescription } from "../../../epochs/epoch-chain.ts";
-import { fetchPageWithTimeout, type PageSource } from "../../../epochs/epoch-follower.ts";
-import type { LinkSource } from "../../../links/link-pool.ts";
+import type { ClusterDescription } from "../../cluster-description.ts";
+import { readNextDescription } from "../../epochs/epoch-chain.ts";
+import { fetchPageWithTimeout, type PageSource } from "../../epochs/epoch-follower.ts";
+import type { LinkSource } from "../../links/link-pool.ts";
 
 /** The members are asked again after this time if too few have agreed. */
 const RETRY_MILLIS = 10_000;
+/** Descriptions of lower feature levels have no host keys. */
+const HOST_KEYS_LEVEL = 6;
 
 /** Whether a version before 0.6.0 may have saved this description, and so dropped its `hostKeys`. */
 export function mayLackHostKeys(cluster: ClusterDescription): boolean {
-  const { hostKeys, epoch = 0, faults } = cluster;
+  const { hostKeys, epoch = 0, faults, featureLevel = 1 } = cluster;
   return (
-    hostKeys === undefined && epoch > 0 && rulesOf(cluster).serviceRealm && faults.n <= VOUCHING_MEMBERS_MAX
+    hostKeys === undefined && epoch > 0 && featureLevel >= HOST_KEYS_LEVEL && faults.n <= VOUCHING_MEMBERS_MAX
   );
 }
 
