@@ -250,8 +250,7 @@ export function newClusterParameters(n: number, chosen: Partial<Parameters> = {}
   const parameters = { ...defaultParameters(n), ...chosen };
   const hasOwnSizes =
     (chosen.checkpointPeriod ?? chosen.orderWindow ?? chosen.disseminationWindow) !== undefined;
-  if (hasOwnSizes || n > LONG_PERIOD_REPLICAS_MAX || !rulesOf(parameters).checkpointsByWork)
-    return parameters;
+  if (hasOwnSizes || n > LONG_PERIOD_REPLICAS_MAX) return parameters;
   return {
     ...parameters,
     disseminationWindow: 2 * parameters.disseminationWindow,

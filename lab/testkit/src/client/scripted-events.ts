@@ -43,8 +43,8 @@ let clusters = 0;
 
 type Names = ReadonlyMap<Digest, string>;
 
-function clientsOf(epoch: number, names: Names | undefined): EpochClients | undefined {
-  return names && { epoch, policy: { type: "anyone", clientsMax: 100, names } };
+function clientsOf(epoch: number, names: Names | undefined): EpochClients {
+  return { epoch, policy: { type: "anyone", clientsMax: 100, names } };
 }
 
 /** Three replicas in memory that serve one real event log, each by its own script. */
@@ -70,7 +70,12 @@ export class ScriptedEvents {
     };
     this.#log = new EventLog({ eventsKept });
     this.#log.open(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
-    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service }, undefined, clientsOf(0, names));
+    this.#source = new EventSource(
+      this.#log,
+      { id: SERVICE_ID, ...service },
+      { isPending: false },
+      clientsOf(0, names),
+    );
   }
 
   /**
@@ -78,7 +83,12 @@ export class ScriptedEvents {
    * it has or makes a request.
    */
   upgrade(service: Pick<Service, "mayReadEvents">, names?: Names): void {
-    this.#source = new EventSource(this.#log, { id: SERVICE_ID, ...service }, undefined, clientsOf(1, names));
+    this.#source = new EventSource(
+      this.#log,
+      { id: SERVICE_ID, ...service },
+      { isPending: false },
+      clientsOf(1, names),
+    );
     this.#isUpgraded = true;
     for (const waiting of [...this.waiting]) this.#serve(waiting);
   }

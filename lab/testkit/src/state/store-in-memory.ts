@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { DELETION_STEP_TAG } from "@destiny/core/key-value/pending-deletion";
 import { StoreDraft } from "@destiny/core/key-value/store-draft";
@@ -100,14 +100,14 @@ export class StoreInMemory {
   eraseCompacted(): void {
     const entries = new PartEntries(this.tree, Part.Map);
     const retention = { bytesKept: Number.MAX_SAFE_INTEGER, compactedBytesKept: 0 };
-    while (new StoreDraft(entries, 0, { featureLevel: this.featureLevel }).trimHistory(retention));
+    while (new StoreDraft(entries, 0, {}).trimHistory(retention));
   }
 
   /** A source of certified reads of the history, for the present state. */
   changeSource(): ChangeSource {
     const { service, events, restoreMark } = this;
     const entries = new PartEntries(this.tree, Part.Map);
-    const traits = traitsOf(service, rulesOf(this));
+    const traits = traitsOf(service);
     return new ChangeSource({
       service,
       events: { count: events.length, capacity: 100_000, recentKey: (number) => events[number - 1]?.key },

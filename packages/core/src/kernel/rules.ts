@@ -347,6 +347,11 @@ const FIRST_LEVEL = {
   defaultRules: 10,
   /** An epoch records the level at which the service's version came into force. Level 9 cannot read that. */
   versionLevels: 10,
+  /**
+   * A request without a session gets large values, and a page of events without an audience has binary keys. Level 9
+   * withholds both, because libraries before 0.5.0 could not decode them.
+   */
+  uniformReads: 10,
 } as const;
 
 /**

@@ -35,10 +35,7 @@ export interface Branch<Step> {
  */
 type Keys = { readonly count: number; readonly entries: Listed[]; readonly next: Uint8Array | null };
 
-/**
- * What a result may have beyond its usual size from feature level 5: nothing, one large value alone, or any
- * values.
- */
+/** What a result may have beyond its usual size: nothing, one large value alone, or any values. */
 type Excess = "none" | "one value" | "any";
 
 /** Checks the caller's rights for all branches, so that a refusal does not depend on the data. */
@@ -126,7 +123,7 @@ export class Evaluator<Step extends { readonly type: string }> {
     for (const each of deleted) {
       if (withPrevious) {
         const entry = { key: each.key, revisions: each.etcdRevisions, value: this.reader.valueOf(each) };
-        if (!this.takeRoomFor(entry)) throw tooMuch(this.#draft);
+        if (!this.takeRoomFor(entry)) throw tooMuch();
         entries.push(entry);
       }
       this.#draft.delete(each.key.slice());
@@ -167,9 +164,9 @@ export class Evaluator<Step extends { readonly type: string }> {
   }
 
   #enlargeFor(bytes: number): void {
-    if (this.#excess === "none" || this.#draft.largeBytesMax === undefined) return;
+    if (this.#excess === "none") return;
     this.#draft.checkIsAlone();
-    const room = this.#bytesLeft + this.#draft.largeBytesMax - LIMITS.resultBytesMax;
+    const room = this.#bytesLeft + LIMITS.largeBytesMax - LIMITS.resultBytesMax;
     this.#bytesLeft = this.#excess === "any" ? room : Math.min(room, bytes);
     this.#excess = "none";
   }
@@ -184,7 +181,7 @@ export class Evaluator<Step extends { readonly type: string }> {
     const keys = "key" in comparison ? this.#find(comparison.key) : this.reader.keysAt(comparison.keys);
     let isEmpty = true;
     for (const visited of keys) {
-      if (!this.reader.mayVisit()) throw tooMuch(this.#draft);
+      if (!this.reader.mayVisit()) throw tooMuch();
       if (!satisfies(operator, this.#orderOf(visited, comparison))) return false;
       isEmpty = false;
     }
@@ -226,9 +223,8 @@ function satisfies(operator: Operator, order: number): boolean {
 }
 
 /** The refusal of a transaction of etcd's API that visits or returns too much. */
-export function tooMuch(draft: StoreDraft): StoreRefusal {
-  const bytes = draft.largeBytesMax ?? ETCD_LIMITS.entryBytesMax;
-  const limit = `${ETCD_LIMITS.visitedKeysMax} keys and return ${bytes} bytes`;
+export function tooMuch(): StoreRefusal {
+  const limit = `${ETCD_LIMITS.visitedKeysMax} keys and return ${LIMITS.largeBytesMax} bytes`;
   return new StoreRefusal(
     "LIMIT_EXCEEDED",
     `one operation may visit ${limit}: read large ranges in calls of their own`,

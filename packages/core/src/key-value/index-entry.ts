@@ -1,4 +1,3 @@
-import type { Rules } from "../kernel/rules.ts";
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import { readChosenId, writeChosenId } from "./lease-id.ts";
@@ -26,19 +25,17 @@ interface IndexEntry {
   readonly etcdRevisions: Revisions | null;
   /** A view of the key's value, if the index has a copy. */
   readonly copy: Uint8Array | undefined;
-  /** The size of a value without a copy, if the entry was written from feature level 5 on. */
+  /** The size of a value without a copy. Entries from before feature level 5 lack it. */
   readonly size: number | undefined;
 }
 
 /** Encodes the index's entry for a key. The revisions are as in {@link IndexEntry}. */
 export function encodeIndexEntry(
-  { indexedSizes }: Rules,
   value: Uint8Array,
   revisions: Revisions | null,
   etcdRevisions: Revisions | null = null,
 ): Uint8Array {
   const isCopied = value.length <= COPIED_BYTES_MAX;
-  const sizeFlag = Number(indexedSizes) * HAS_SIZE;
   const numberBytes =
     (revisions === null ? 0 : REVISIONS_BYTES) + (etcdRevisions === null ? 0 : ETCD_REVISIONS_BYTES);
   const out = new Writer(1 + numberBytes + (isCopied ? value.length : SIZE_BYTES));
@@ -46,13 +43,13 @@ export function encodeIndexEntry(
     (revisions === null ? 0 : HAS_REVISIONS) | (etcdRevisions === null ? 0 : HAS_ETCD_REVISIONS);
   const chosenLease = etcdRevisions?.chosenLease;
   out.u8(
-    numberFlags | (isCopied ? HAS_VALUE : sizeFlag) | (chosenLease === undefined ? 0 : HAS_CHOSEN_LEASE),
+    numberFlags | (isCopied ? HAS_VALUE : HAS_SIZE) | (chosenLease === undefined ? 0 : HAS_CHOSEN_LEASE),
   );
   if (revisions !== null) writeRevisions(out, revisions);
   if (etcdRevisions !== null) out.u48(etcdRevisions.createRevision).u48(etcdRevisions.modRevision);
   if (chosenLease !== undefined) writeChosenId(out, chosenLease);
   if (isCopied) out.raw(value);
-  else if (indexedSizes) out.u32(value.length);
+  else out.u32(value.length);
   return out.finish();
 }
 

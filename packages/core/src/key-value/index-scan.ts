@@ -1,4 +1,3 @@
-import type { Rules } from "../kernel/rules.ts";
 import { RESERVED } from "../service/storage/entries.ts";
 import type { Entry } from "../state-tree/page-bytes.ts";
 import type { TreeView } from "../state-tree/state-tree.ts";
@@ -10,12 +9,7 @@ import type { OrderedKeys } from "./ordered-keys.ts";
  * Adds the keys of the next pages of the state to the index. Returns where the scan continues, or null at its
  * end. A key that is written meanwhile enters the index by that write, so no key is missed behind the scan.
  */
-export function indexNextPages(
-  tree: TreeView,
-  index: OrderedKeys,
-  from: Uint8Array,
-  rules: Rules,
-): Uint8Array | null {
+export function indexNextPages(tree: TreeView, index: OrderedKeys, from: Uint8Array): Uint8Array | null {
   const { indexStepPages, indexStepKeys } = STORE_LIMITS;
   const found: Entry[] = [];
   let position: Uint8Array | null = from;
@@ -28,6 +22,6 @@ export function indexNextPages(
     found.push(...page.entries.filter(({ key }) => key[0] !== RESERVED));
     position = page.next;
   }
-  for (const { key, value } of found) index.set(key, encodeIndexEntry(rules, value, null), true);
+  for (const { key, value } of found) index.set(key, encodeIndexEntry(value, null), true);
   return position;
 }

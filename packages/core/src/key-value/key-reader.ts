@@ -69,7 +69,7 @@ export class KeyReader {
     }
   }
 
-  /** Undoes the changes of the running operation, then those of feature level 5, then those of level 4. */
+  /** Undoes the changes of the running operation, then the indexed changes, then the unindexed ones. */
   #pastKeys(
     history: ChangeHistory,
     interval: Interval,
@@ -90,13 +90,12 @@ export class KeyReader {
     return undone(rewound(committed, chunks, interval, position), changes);
   }
 
-  /** Leaves the absent keys out. From feature level 5 they count as visits, and the work is limited too. */
-  *#existing(keys: Iterable<PastKey>, { work, pageWorkMax }: ChangeHistory): Generator<VisitedKey> {
-    const isLimited = Number.isFinite(pageWorkMax);
-    this.#workEnd ??= work.units + pageWorkMax;
+  /** Leaves the absent keys out. They count as visits, and the work is limited too. */
+  *#existing(keys: Iterable<PastKey>, { work }: ChangeHistory): Generator<VisitedKey> {
+    this.#workEnd ??= work.units + ETCD_LIMITS.pageWorkMax;
     for (const past of keys) {
       if (past.revisions !== null) yield past;
-      else if (isLimited && !this.mayVisit()) yield { key: past.key, ...UNREAD };
+      else if (!this.mayVisit()) yield { key: past.key, ...UNREAD };
       if (work.units > this.#workEnd) this.#visitsLeft = 0;
     }
   }

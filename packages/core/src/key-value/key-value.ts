@@ -1,6 +1,5 @@
 import type { Digest } from "../kernel/ids.ts";
 import { present } from "../kernel/invariant.ts";
-import { type Rules, rulesOf } from "../kernel/rules.ts";
 import type { EventFilter, Invocation } from "../service/interface/invocation.ts";
 import { MalformedOperation, type Service, type ServiceId } from "../service/interface/service.ts";
 import { PagedMap } from "../service/storage/paged-map.ts";
@@ -17,7 +16,7 @@ import { runDeletionStep } from "./large-deletions.ts";
 import { DELETION_LIMITS } from "./limits.ts";
 import { DELETION_KEY, DELETION_STEP_TAG, DeletionPending } from "./pending-deletion.ts";
 import { decodePlain, encodeExisted, encodeValue, PlainTag } from "./plain-operations.ts";
-import { importRefusal, ownRequestRefusal, StoreRefusal } from "./refusal.ts";
+import { importRefusal, ownRequestRefusal } from "./refusal.ts";
 import { decodeRequest, isStoreRequest } from "./requests.ts";
 import { atomically, runRequest } from "./run-request.ts";
 import { StoreDraft } from "./store-draft.ts";
@@ -144,20 +143,12 @@ export class KeyValue implements Service {
   }
 
   #request(operation: Uint8Array, invocation: Invocation | undefined, isQuery: boolean): Uint8Array {
-    // Below feature level 3 the request fails as malformed, as it does at replicas of earlier versions in the
-    // cluster.
-    if (invocation === undefined) throw new MalformedOperation("an operation of feature level 3");
+    if (invocation === undefined) throw new MalformedOperation("an operation that needs an invocation");
     // Long values need no decoding, so only the beginning of a request counts.
     if (invocation.work !== undefined)
       invocation.work.units += Math.min(operation.length, DECODED_BYTES_MAX) / WORK.decodedBytesPerUnit;
-    const request = decoded((bytes) => decodeAnyRequest(bytes, rulesOf(invocation)), operation);
-    if ("etcd" in request && request.etcd.type === "size" && !rulesOf(invocation).stateQuota)
-      throw new MalformedOperation("an operation of feature level 5");
-    const { entries } = this.state;
-    if (entries?.tree === undefined) {
-      const needs = "ranges, transactions and leases need the state as a tree";
-      throw new StoreRefusal("UNSUPPORTED", `${needs}: run destiny upgrade`);
-    }
+    const request = decoded(decodeAnyRequest, operation);
+    const entries = present(this.state.entries, "a state tree for ranges, transactions and leases");
     this.#plainGeneration = -1;
     this.#settledGeneration = -1;
     const { caller } = invocation;
@@ -199,7 +190,7 @@ export class KeyValue implements Service {
 function repeatLater(error: unknown, entries: Entries, invocation: Invocation): Uint8Array {
   if (!(error instanceof DeletionPending)) throw error;
   const { queueFromKeys, smallQueueFromKeys, smallStateBytes } = DELETION_LIMITS;
-  const size = rulesOf(invocation).bulkDeletions ? invocation.stateSize?.() : undefined;
+  const size = invocation.stateSize?.();
   const isSmall = size !== undefined && size.countedBytes <= smallStateBytes;
   if (error.remaining <= (isSmall ? smallQueueFromKeys : queueFromKeys)) throw error;
   const { history } = new StoreDraft(entries, 0, invocation);
@@ -207,10 +198,9 @@ function repeatLater(error: unknown, entries: Entries, invocation: Invocation): 
   return encodeEtcdResult({ revision: history.revision, answer: { type: "deleting" } });
 }
 
-function decodeAnyRequest(operation: Uint8Array, rules: Rules) {
-  if (!(isEtcdRequest(operation) && rules.etcdRequests)) return decodeRequest(operation);
-  if (rules.closedImports && isImportStep(operation)) return decodeImportStep(operation, rules);
-  return { etcd: decodeEtcdRequest(operation, rules) };
+function decodeAnyRequest(operation: Uint8Array) {
+  if (!isEtcdRequest(operation)) return decodeRequest(operation);
+  return isImportStep(operation) ? decodeImportStep(operation) : { etcd: decodeEtcdRequest(operation) };
 }
 
 function callerOf(invocation: Invocation | undefined): Digest {

@@ -29,7 +29,7 @@ export interface Lease {
   readonly keyBytes: number;
   /** The id that a client of etcd has chosen. */
   readonly chosen?: EtcdLeaseId | undefined;
-  /** The number of the lease's scheduled check, if that can be cancelled. */
+  /** The number of the lease's scheduled check. A lease that was stored before feature level 5 lacks it. */
   readonly check?: number | undefined;
 }
 
@@ -65,11 +65,9 @@ export class Leases {
   /** The ids of the leases that were granted through etcd's API, each with its chosen id or no bytes. */
   readonly #listed: OrderedKeys;
   readonly #restoreMark: number;
-  readonly #isLarge: boolean;
 
-  constructor(writes: PendingWrites, restoreMark: number, isLarge: boolean) {
+  constructor(writes: PendingWrites, restoreMark: number) {
     this.#restoreMark = restoreMark;
-    this.#isLarge = isLarge;
     this.#writes = writes;
     this.#attachedKeys = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
     this.#listed = new OrderedKeys(writes, RecordKind.ListedLeasesNode);
@@ -85,7 +83,7 @@ export class Leases {
     const expiresAt = input.u48();
     const keys = input.u32();
     const keyBytes = input.u32();
-    const chosen = id >= CHOSEN_BASE && this.#isLarge ? readChosenId(input) : undefined;
+    const chosen = id >= CHOSEN_BASE ? readChosenId(input) : undefined;
     const check = input.remaining > 0 ? input.u48() : undefined;
     return { id, owner, ttlMillis, grantedAt, expiresAt, keys, keyBytes, chosen, check };
   }
@@ -200,14 +198,12 @@ export class Leases {
   }
 
   attach(id: number, key: Uint8Array): void {
-    const [leaseKeysMax, leaseKeyBytesMax] = this.#isLarge
-      ? [LEASE_LIMITS.keysMax, LEASE_LIMITS.keyBytesMax]
-      : [STORE_LIMITS.leaseKeysMax, STORE_LIMITS.leaseKeyBytesMax];
+    const { keysMax, keyBytesMax } = LEASE_LIMITS;
     const lease = this.get(id);
     const keys = lease.keys + 1;
     const keyBytes = lease.keyBytes + key.length;
-    if (keys > leaseKeysMax || keyBytes > leaseKeyBytesMax) {
-      const limit = `a lease may have ${leaseKeysMax} keys of ${leaseKeyBytesMax} bytes together`;
+    if (keys > keysMax || keyBytes > keyBytesMax) {
+      const limit = `a lease may have ${keysMax} keys of ${keyBytesMax} bytes together`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}, and the lease ${id} is full: take another lease`);
     }
     this.save({ ...lease, keys, keyBytes });
@@ -226,7 +222,7 @@ export class Leases {
   }
 
   #isBeforeRestore(id: number): boolean {
-    const serial = this.#isLarge ? id % CHOSEN_BASE : id;
+    const serial = id % CHOSEN_BASE;
     return serial > 0 && serial <= this.#restoreMark;
   }
 
@@ -245,16 +241,11 @@ export class Leases {
 
   /** The counts include the new lease. */
   #checkRoom(owner: Digest, own: number, total: number): void {
-    const { leasesMax, leasesPerClientMax } = STORE_LIMITS;
-    const refusal = (limit: string): StoreRefusal =>
-      new StoreRefusal("LIMIT_EXCEEDED", `${limit}: revoke some`);
-    if (this.#isLarge) {
-      if (isWithinShare(own, total, 2 * LEASE_LIMITS.perClientMax)) return;
-      if (isUser(owner)) throw refusal("this user or its organisation has used up its share of the leases");
-      throw refusal(`this client has used up its share of the leases, with ${own - 1} of them`);
-    }
-    if (own > leasesPerClientMax) throw refusal(`a client may have ${leasesPerClientMax} leases`);
-    if (total > leasesMax) throw refusal(`the store may have ${leasesMax} leases`);
+    if (isWithinShare(own, total, 2 * LEASE_LIMITS.perClientMax)) return;
+    const limit = isUser(owner)
+      ? "this user or its organisation has used up its share of the leases"
+      : `this client has used up its share of the leases, with ${own - 1} of them`;
+    throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: revoke some`);
   }
 
   /**
@@ -264,7 +255,6 @@ export class Leases {
   #freeId(isOfEtcd: boolean): number {
     for (;;) {
       const id = this.#takeSerial();
-      if (!this.#isLarge) return id;
       if ((!isOfEtcd || /[a-f]/.test(id.toString(16))) && this.resolve(id) === id) return id;
     }
   }

@@ -1,4 +1,4 @@
-/** Longest value that etcd's API writes from feature level 5: 1.5 MiB. */
+/** Longest value that etcd's API writes: 1.5 MiB. */
 export const LARGE_VALUE_BYTES_MAX = 1_572_864;
 
 /**
@@ -22,15 +22,9 @@ export const STORE_LIMITS = {
    * bytes each.
    */
   changeBytesMax: 1_048_576,
-  /**
-   * From feature level 5, a transaction is refused at the next comparison or step once it has done this many
-   * units of work.
-   */
+  /** A transaction is refused at the next comparison or step once it has done this many units of work. */
   transactionWorkMax: 150_000,
-  /** The two limits on leases below feature level 5. */
-  leasesMax: 10_000,
-  leasesPerClientMax: 1000,
-  /** The keys of a lease that one result lists. Below feature level 5, a lease has no more keys. */
+  /** The keys of a lease that one result lists. */
   leaseKeysMax: 1000,
   /** The maximum total size of these keys (192 KiB), so that their list fits into a result. */
   leaseKeyBytesMax: 196_608,
@@ -45,7 +39,7 @@ export const STORE_LIMITS = {
   rulesMax: 1000,
 } as const;
 
-/** Limits of leases from feature level 5. */
+/** Limits of leases. They decide results, so a change needs a feature level. */
 export const LEASE_LIMITS = {
   /** The store has room for twice as many leases, and a client may hold as many as stay free. */
   perClientMax: 150_000,
@@ -66,7 +60,7 @@ export const DELETION_LIMITS = {
   stepBytes: 4_194_304,
   /** A round begins no further step after this many units of work. */
   roundWork: 60_000,
-  /** The same from feature level 6, while the store with its history has at most `smallStateBytes`. */
+  /** The same while the store with its history has at most `smallStateBytes`. */
   smallRoundWork: 240_000,
   /** 256 MiB. In a larger store most keys need a read from the disk, so that a round would take too long. */
   smallStateBytes: 268_435_456,
@@ -96,13 +90,8 @@ export const ETCD_LIMITS = {
   sectionBytes: 1_572_864,
   /** A page of an old revision or of changes ends after this many units of work. */
   pageWorkMax: 40_000,
-  /** At feature level 4, the history keeps at most this many changes. */
+  /** The most changes that one transaction undoes without the index of versions. */
   historyChangesMax: 100_000,
   /** At feature level 4, the maximum size of the history: 32 MiB. */
   historyBytesMax: 33_554_432,
-  /**
-   * At feature level 4, the history keeps the values that one operation has replaced only up to this total
-   * size: 4 MiB.
-   */
-  replacedBytesMax: 4_194_304,
 } as const;

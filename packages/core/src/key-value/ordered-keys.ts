@@ -79,15 +79,14 @@ export class OrderedKeys {
   }
 
   /**
-   * Adds entries whose keys are new. Ascending neighbours share one search and one write of their leaf. With
-   * `fillsLeaves`, many neighbours leave nearly full leaves behind, and otherwise half-full ones.
+   * Adds entries whose keys are new. Ascending neighbours share one search and one write of their leaf. Many
+   * neighbours leave nearly full leaves behind.
    */
-  addAll(entries: readonly Entry[], fillsLeaves = false): void {
-    const bytesMax = fillsLeaves ? TWO_LEAVES_BYTES : NODE_BYTES_MAX;
+  addAll(entries: readonly Entry[]): void {
     for (let next = 0; next < entries.length;) {
       const trail = this.#descend((entries[next] as Entry).key);
       const { id, node } = trail.pop() as Visit;
-      const run = runOf(entries, next, trail, bytesMax - node.length);
+      const run = runOf(entries, next, trail, TWO_LEAVES_BYTES - node.length);
       const split = this.#store(id, withEntries(node, run), true);
       if (split !== null) this.#addChild(trail, split);
       // The history earns the work for its trimming here, which may have to take the entries one by one.

@@ -11,9 +11,6 @@ import { encodeResult, type LeaseResult, type StepResult, type Stored, type Stor
 import { type RequestCaller, runTransaction } from "./run-transaction.ts";
 import { StoreDraft } from "./store-draft.ts";
 
-/** If checks cannot be cancelled, the first check of a lease runs at most this long after the grant. */
-const FIRST_CHECK_MILLIS = 10_000;
-
 /** The context of one request: the caller, its rights and the replica's invocation. */
 export interface RequestContext extends RequestCaller {
   readonly invocation: Invocation;
@@ -28,7 +25,7 @@ export function runRequest(entries: Entries, request: StoreRequest, context: Req
   }
   return atomically(entries, invocation, expectedChanges(request), (draft) => {
     const result = runOnDraft(draft, request, context);
-    if (invocation.isForOldLibrary && draft.rules.oldLibraryReads) checkOldLibraryReads(result);
+    if (invocation.isForOldLibrary) checkOldLibraryReads(result);
     // The keys of this API are text, and a lease may also have binary keys of etcd's API.
     return encodeResult(result.type === "lease" ? { ...result, keys: result.keys.filter(isUtf8) } : result);
   });
@@ -141,18 +138,10 @@ function expire(
   return resultOf(lease, now);
 }
 
-/**
- * Schedules the next check of a lease's expiry. Below feature level 5 the store does not cancel checks, so
- * the check of a revoked lease counts against the limits until it runs. A long lease is then checked early,
- * each time its age has doubled.
- */
+/** Schedules the next check of a lease's expiry, and notes its number, by which a revocation cancels it. */
 function scheduleExpiry(draft: StoreDraft, lease: Lease, invocation: Invocation): void {
-  const { id, grantedAt, expiresAt } = lease;
-  const canCancel = draft.rules.largeLeases && invocation.cancel !== undefined;
-  const now = invocation.now();
-  const at = canCancel ? expiresAt : Math.min(expiresAt, now + Math.max(FIRST_CHECK_MILLIS, now - grantedAt));
-  const check = invocation.schedule(at, encodeRequest({ type: "expire", lease: id }));
-  if (canCancel && typeof check === "number") draft.leases.save({ ...lease, check });
+  const check = invocation.schedule(lease.expiresAt, encodeRequest({ type: "expire", lease: lease.id }));
+  if (typeof check === "number") draft.leases.save({ ...lease, check });
 }
 
 function resultOf({ id, ttlMillis, expiresAt }: Lease, now: number): LeaseResult {

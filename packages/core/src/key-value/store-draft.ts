@@ -1,12 +1,10 @@
 import { present } from "../kernel/invariant.ts";
-import { type Rules, rulesOf } from "../kernel/rules.ts";
 import { FinalEvent } from "../service/interface/final-event.ts";
 import type { Invocation, ServiceEvent } from "../service/interface/invocation.ts";
 import type { Retention } from "../service/interface/service-traits.ts";
 import { VALUE_BYTES_MAX } from "../service/storage/entries.ts";
 import { WORK } from "../service/values/work.ts";
 import type { Entries, TreeView } from "../state-tree/state-tree.ts";
-import { LIMITS } from "../wire/limits.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";
 import { ChangeHistory } from "./history/change-history.ts";
 import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
@@ -35,7 +33,7 @@ import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Stored } from "./results.ts";
 import { readHeader, writeHeader } from "./store-header.ts";
 
-type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "isBundled" | "requestStep">;
+type DraftContext = Pick<Invocation, "restoreMark" | "work" | "isBundled" | "requestStep">;
 
 /**
  * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
@@ -47,9 +45,6 @@ type DraftContext = Pick<Invocation, "restoreMark" | "work" | "featureLevel" | "
 export class StoreDraft {
   readonly leases: Leases;
   readonly tree: TreeView;
-  readonly rules: Rules;
-  /** The limit for the changes and the result of a request of etcd's API, if the store takes large values. */
-  readonly largeBytesMax: number | undefined;
   /** The maximum size of the operation's events. */
   changeBytesMax: number = STORE_LIMITS.changeBytesMax;
   /** The size of the values that the operation has removed. */
@@ -86,14 +81,12 @@ export class StoreDraft {
     this.tree = present(entries.tree, "entries in a state tree");
     this.#writes = new PendingWrites(entries, work);
     this.#invocation = invocation;
-    this.rules = rulesOf(invocation);
-    this.largeBytesMax = this.rules.largeValues ? LIMITS.largeBytesMax : undefined;
     this.#workBefore = this.#writes.work.units;
     this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
-    this.leases = new Leases(this.#writes, restoreMark, this.rules.largeLeases);
+    this.leases = new Leases(this.#writes, restoreMark);
     this.#restoreMark = restoreMark;
     this.#expectedChanges = expectedChanges;
-    const header = readHeader(this.#writes, restoreMark, this.rules);
+    const header = readHeader(this.#writes, restoreMark);
     if (header === null) return;
     this.#baseRevision = header.revision;
     this.#awaited = header.deletion;
@@ -121,7 +114,7 @@ export class StoreDraft {
   }
 
   get mayPostpone(): boolean {
-    return this.#invocation.requestStep !== undefined && this.rules.largeDeletions;
+    return this.#invocation.requestStep !== undefined;
   }
 
   /** Whether the operation has removed as many bytes as one step may. */
@@ -155,14 +148,13 @@ export class StoreDraft {
   checkWork(advice = "divide the transaction"): void {
     const { transactionWorkMax } = STORE_LIMITS;
     if (this.#writes.work.units - this.#workBefore <= transactionWorkMax) return;
-    if (!this.rules.workLimits) return;
     const limit = `one transaction may do ${transactionWorkMax} units of work`;
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: ${advice}`);
   }
 
   /** Turns on the history before the operation's first change. The index must be complete. */
   keepHistory(): void {
-    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision, this.rules);
+    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision);
     this.#hasNewHeader = true;
   }
 
@@ -222,7 +214,7 @@ export class StoreDraft {
 
   extendIndex(): void {
     if (this.#scanPosition === null) return;
-    this.#scanPosition = indexNextPages(this.tree, this.#index, this.#scanPosition, this.rules);
+    this.#scanPosition = indexNextPages(this.tree, this.#index, this.#scanPosition);
     this.#hasNewHeader = true;
   }
 
@@ -317,12 +309,10 @@ export class StoreDraft {
    */
   deleteUntilFull(keys: readonly Uint8Array[]): void {
     if (keys.length > 0) this.awaitDeletion();
-    const { bulkDeletions } = this.rules;
     const leased = new Map<number, Uint8Array[]>();
     this.#index.takeAll(keys, (key, bytes) => {
       const entry = decodeIndexEntry(bytes);
-      const copy = bulkDeletions ? entry.copy : undefined;
-      const value = copy ?? present(this.#writes.get(key, true), "a value for each key of the index");
+      const value = entry.copy ?? present(this.#writes.get(key, true), "a value for each key of the index");
       const revisions = entry.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
       if (revisions.lease !== 0 && !leased.has(revisions.lease)) leased.set(revisions.lease, []);
       leased.get(revisions.lease)?.push(key);
@@ -361,7 +351,7 @@ export class StoreDraft {
   #countLarge(): void {
     const { largeDeletionsMax } = STORE_LIMITS;
     this.#largeDeletions += 1;
-    if (this.#largeDeletions <= largeDeletionsMax || !this.rules.largeValues) return;
+    if (this.#largeDeletions <= largeDeletionsMax) return;
     const limit = `one operation may delete ${largeDeletionsMax} values above ${VALUE_BYTES_MAX} bytes`;
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete in parts`);
   }
@@ -386,7 +376,7 @@ export class StoreDraft {
       let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
       if (lease >= CHOSEN_BASE)
         etcdRevisions &&= { ...etcdRevisions, chosenLease: this.leases.get(lease).chosen };
-      this.#index.set(key, encodeIndexEntry(this.rules, stored.value, stored.revisions, etcdRevisions));
+      this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions, etcdRevisions));
     }
     const type = stored === null ? EventType.Delete : EventType.Put;
     this.#events.push(new FinalEvent(type, key, encodeChange({ revision: this.revision, stored })));

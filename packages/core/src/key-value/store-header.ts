@@ -1,5 +1,4 @@
 import { present } from "../kernel/invariant.ts";
-import type { Rules } from "../kernel/rules.ts";
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import { NO_BYTES } from "./bytes.ts";
@@ -27,7 +26,7 @@ interface StoreHeader {
 }
 
 /** Null while the store keeps no revisions. After a restore, both revisions continue above `restoreMark`. */
-export function readHeader(writes: PendingWrites, restoreMark: number, rules: Rules): StoreHeader | null {
+export function readHeader(writes: PendingWrites, restoreMark: number): StoreHeader | null {
   const bytes = writes.get(HEADER_KEY);
   if (bytes === undefined) return null;
   const input = new Reader(bytes);
@@ -38,7 +37,7 @@ export function readHeader(writes: PendingWrites, restoreMark: number, rules: Ru
       ? null
       : decodeDeletion(present(writes.get(DELETION_KEY), "the pending deletion"));
   const scanPosition = (flags & IS_INDEXED) === 0 ? input.raw(input.remaining) : null;
-  const history = input.remaining === 0 ? null : ChangeHistory.read(writes, input, rules);
+  const history = input.remaining === 0 ? null : ChangeHistory.read(writes, input);
   // An import can have put the etcd revision ahead of the store's own, and a restore keeps that distance.
   if (stored < restoreMark) history?.skipPast(restoreMark + Math.max(0, history.revision - stored - 1));
   return { revision: Math.max(stored, restoreMark), deletion, scanPosition, history };

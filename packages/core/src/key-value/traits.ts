@@ -1,4 +1,3 @@
-import type { Rules } from "../kernel/rules.ts";
 import { unlessFailing } from "../kernel/thrown.ts";
 import { OperationKind } from "../service/interface/operation.ts";
 import type { Service } from "../service/interface/service.ts";
@@ -47,40 +46,34 @@ const OPERATIONS_AHEAD_MAX = KEYS_AHEAD_MAX;
 const TRANSACTION = { tag: 0, etcdOffset: 6 };
 
 /** The traits in which the store differs from other services. */
-export function storeTraits(service: Service, rules: Rules): Partial<ServiceTraits> {
+export function storeTraits(service: Service): Partial<ServiceTraits> {
   const deletion: CommandSteps = {
     command: Uint8Array.of(DELETION_STEP_TAG),
     roundWork: DELETION_LIMITS.roundWork,
-    smallState: rules.bulkDeletions
-      ? { bytesMax: DELETION_LIMITS.smallStateBytes, roundWork: DELETION_LIMITS.smallRoundWork }
-      : undefined,
+    smallState: { bytesMax: DELETION_LIMITS.smallStateBytes, roundWork: DELETION_LIMITS.smallRoundWork },
     unfinishedKey: DELETION_KEY,
   };
   const isImporting = (): boolean => service instanceof KeyValue && service.isImporting;
   return {
-    clock: clockOf(rules),
+    clock: "lease",
     kindOf,
     readAhead: (requests) => {
       const { state } = service;
-      if (state instanceof PagedMap) state.entries?.readAhead?.(() => namedKeys(requests, rules));
+      if (state instanceof PagedMap) state.entries?.readAhead?.(() => namedKeys(requests));
     },
-    largeBytesMax: rules.largeValues ? LIMITS.largeBytesMax : undefined,
-    suitsOldLibrary: rules.oldLibraryReads ? isUtf8 : undefined,
-    // Each lease has one check. The store's own limit must be reached first, also beside checks that a
-    // lower level has left.
-    scheduledMax: rules.largeLeases ? 2 * LEASE_LIMITS.perClientMax : undefined,
-    hasPureQueries: true,
-    revisions: service.state instanceof PagedMap ? storeRevisions(service.state, rules) : undefined,
-    hasBackgroundWork: true,
-    steps: rules.workLimits ? deletion : undefined,
+    largeBytesMax: LIMITS.largeBytesMax,
+    suitsOldLibrary: isUtf8,
+    // Each lease has one check. The store's own limit must be reached first, also beside the stored checks of
+    // revoked leases that had no `check` to cancel.
+    scheduledMax: 2 * LEASE_LIMITS.perClientMax,
+    revisions: service.state instanceof PagedMap ? storeRevisions(service.state) : undefined,
+    steps: deletion,
     isData: (key) => key[0] !== RESERVED,
     // A read emits an event when it makes the store keep revisions.
     countsLoneEvents: false,
-    historyIn: (entries) => historyOf(new StoreDraft(entries, 0, { featureLevel: rules.level })),
+    historyIn: (entries) => historyOf(new StoreDraft(entries, 0, {})),
     changesIn: (entries, context) =>
-      isImporting()
-        ? null
-        : pastChangesOf(new StoreDraft(entries, 0, { ...context, featureLevel: rules.level })),
+      isImporting() ? null : pastChangesOf(new StoreDraft(entries, 0, context)),
     earlyCommandOf: (scheduled, isRemoved) =>
       earlyCheckOf(scheduled, isRemoved ? "expireNow" : "expireIfForbidden"),
     isImporting,
@@ -97,11 +90,6 @@ function historyOf(draft: StoreDraft): KeptHistory | null {
       trim: (retention) => draft.trimHistory(retention),
     }
   );
-}
-
-function clockOf(rules: Rules): ServiceTraits["clock"] {
-  if (rules.leaseTime) return "lease";
-  return rules.elapsedTime ? "elapsed" : "agreed";
 }
 
 /** etcd's requests about leases share a tag, although a grant reads the time and a revocation does not. */
@@ -125,26 +113,26 @@ function earlyCheckOf(scheduled: Uint8Array, type: "expireNow" | "expireIfForbid
  * The first keys that these waiting requests name, so that a replica can read their pages ahead. Malformed
  * operations name none.
  */
-function namedKeys(requests: readonly Pick<Request, "operations">[], rules: Rules): Uint8Array[] {
+function namedKeys(requests: readonly Pick<Request, "operations">[]): Uint8Array[] {
   const keys: Uint8Array[] = [];
   for (const operation of requests.flatMap(({ operations }) => operations).slice(0, OPERATIONS_AHEAD_MAX)) {
     if (keys.length >= KEYS_AHEAD_MAX) break;
     if (!KINDS_WITH_KEYS.includes(operation[0])) continue;
-    for (const key of unlessFailing(() => keysOf(operation.subarray(1), rules)) ?? []) keys.push(key);
+    for (const key of unlessFailing(() => keysOf(operation.subarray(1))) ?? []) keys.push(key);
   }
   return keys;
 }
 
-function keysOf(call: Uint8Array, rules: Rules): Uint8Array[] {
-  if (isEtcdRequest(call)) return etcdKeysOf(call, rules);
+function keysOf(call: Uint8Array): Uint8Array[] {
+  if (isEtcdRequest(call)) return etcdKeysOf(call);
   if (!isStoreRequest(call)) return [decodePlain(call).key];
   const request = decodeRequest(call);
   const parts = request.type === "transaction" ? [...request.compare, ...request.success] : [];
   return parts.flatMap((part) => ("key" in part ? [encodeUtf8(part.key)] : []));
 }
 
-function etcdKeysOf(call: Uint8Array, rules: Rules): Uint8Array[] {
-  const request = decodeEtcdRequest(call, rules);
+function etcdKeysOf(call: Uint8Array): Uint8Array[] {
+  const request = decodeEtcdRequest(call);
   if (request.type === "puts") return request.puts.map(({ key }) => key);
   const steps = request.type === "transaction" ? request.success : [];
   return steps.flatMap((step) => {
@@ -154,11 +142,11 @@ function etcdKeysOf(call: Uint8Array, rules: Rules): Uint8Array[] {
 }
 
 /** The revisions that the results of the store's transactions and pages name. */
-function storeRevisions(state: PagedMap, rules: Rules): ReadRevisions {
+function storeRevisions(state: PagedMap): ReadRevisions {
   return {
     now(restoreMark) {
       if (state.entries?.tree === undefined) return { revisions: [0, 0], hasAllEvents: false };
-      const draft = new StoreDraft(state.entries, 0, { featureLevel: rules.level, restoreMark });
+      const draft = new StoreDraft(state.entries, 0, { restoreMark });
       const revisions = [draft.revision, draft.history?.revision ?? 0];
       return { revisions, hasAllEvents: draft.revision > 0 && draft.deletion === null };
     },
@@ -170,7 +158,7 @@ function storeRevisions(state: PagedMap, rules: Rules): ReadRevisions {
     dependsOn(query, keys) {
       const intervals = isTransactionRequest(query)
         ? intervalsOf(decodeRequest(query) as TransactionRequest)
-        : etcdIntervalsOf(decodeEtcdRequest(query, rules));
+        : etcdIntervalsOf(decodeEtcdRequest(query));
       return intervals.some((interval) => keys.some((key) => contains(interval, key)));
     },
   };

@@ -1,29 +1,18 @@
 import { type AgreementProtocol, type InstanceAddress, Verdict } from "../agreement/agreement.ts";
-import type { Parameters } from "../parameters.ts";
 import type { Check } from "../wire/check.ts";
 import { addRequestChecks, assignCheck } from "../wire/clients/client-checks.ts";
-import { isSupported, isSupportedMove } from "../wire/clients/request.ts";
 import { isWellFormedBatch, requestsOf } from "../wire/peers/batch.ts";
 import { Body } from "../wire/peers/catch-up.ts";
 import { type AssignRequest, type Message, Proposal } from "../wire/peers/messages.ts";
 import type { Hash, Value } from "../wire/value.ts";
 
-/** What the verdict on a batch depends on, apart from the batch. */
-export interface BatchRules {
-  readonly hash: Hash;
-  readonly parameters: Pick<Parameters, "featureLevel">;
-}
-
 /**
  * Backups reject a fresh batch that is malformed or has an invalid client signature. If a view change decides
  * such a batch anyway, execution skips the invalid parts (dqbft.md 4.4, H8).
  */
-export function judgeBatch(value: Value, { hash, parameters }: BatchRules): Verdict {
+export function judgeBatch(value: Value, hash: Hash): Verdict {
   if (!isWellFormedBatch(value, hash)) return Verdict.Fault;
-  const requests = requestsOf(value, hash);
-  // At earlier feature levels such a batch executes as a no-op, so its other requests would only seem to be served.
-  if (!requests.every((request) => isSupported(request, parameters))) return Verdict.Fault;
-  return requests.every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
+  return requestsOf(value, hash).every((request) => request.valid === true) ? Verdict.Accept : Verdict.Fault;
 }
 
 /** A batch together with clients' requests for other coordinators, which execute after its commands. */
@@ -35,13 +24,13 @@ export interface BatchWithMoves {
 /**
  * Whether the batch and its assignments are valid. Depends only on their bytes, so correct replicas agree.
  */
-export function isValidWithMoves({ value, assignments }: BatchWithMoves, rules: BatchRules): boolean {
-  return judgeBatch(value, rules) === Verdict.Accept && areValidMoves(assignments, rules);
+export function isValidWithMoves({ value, assignments }: BatchWithMoves, hash: Hash): boolean {
+  return judgeBatch(value, hash) === Verdict.Accept && areValidMoves(assignments);
 }
 
-/** Whether the assignments are signed, and all replicas of the epoch can decode them. */
-export function areValidMoves(assignments: readonly AssignRequest[], { parameters }: BatchRules): boolean {
-  return assignments.every(({ valid, client }) => valid === true && isSupportedMove(client, parameters));
+/** Whether the assignments are signed. */
+export function areValidMoves(assignments: readonly AssignRequest[]): boolean {
+  return assignments.every(({ valid }) => valid === true);
 }
 
 /** The checks of the client signatures in a batch and its assignments that are not verified yet. */

@@ -19,7 +19,6 @@ import { Anchor } from "../wire/peers/anchor.ts";
 import { ClockAnswer } from "../wire/peers/batch-reading.ts";
 import type { AssignRequest, Message } from "../wire/peers/messages.ts";
 import { Milestones } from "../wire/peers/milestones.ts";
-import { Status } from "../wire/peers/progress.ts";
 import { attachmentsOf, type ReplicaAttachments } from "./attachments/replica-attachments.ts";
 import type { HistoryObserver } from "./base/history-observer.ts";
 import type { MemoryCheck } from "./base/memory-check.ts";
@@ -80,7 +79,7 @@ export class Replica {
   readonly queries: StateQueries;
   /** Makes and sends the notices for clients. */
   readonly notices: ClientNotices;
-  readonly attachments: ReplicaAttachments | undefined;
+  readonly attachments: ReplicaAttachments;
   readonly gate: RequestHandler["gate"];
   readonly #context: ReplicaContext;
   readonly #orderer: Orderer;
@@ -110,7 +109,7 @@ export class Replica {
   constructor(options: ReplicaOptions) {
     this.#memory = createMemoryCheck(options);
     const outbox = new EffectFilter(options.outbox, this.#memory, () => this.#checkpointer.isFetching);
-    const context = contextOf(options, outbox, (key) => this.#state.users?.callerOf(key) ?? key);
+    const context = contextOf(options, outbox, (key) => this.#state.users.callerOf(key));
     const state = createState(context, this.#stateHooks());
     this.#context = context;
     this.#state = state;
@@ -194,7 +193,6 @@ export class Replica {
     if (this.#epochs.receive(from, message) || this.#checkpointer.receive(from, message))
       return this.#pump.run();
     if (message instanceof Milestones) return this.#memory?.onMilestones(from, message);
-    if (message instanceof Status) this.#memory?.onStatus(from);
     dispatchRoot(from, message, this.#handlers);
     if (!enablesNothingElse(message) || this.#state.epoch.hasEnded) this.#pump.run();
   }

@@ -1,4 +1,3 @@
-import type { Rules } from "../kernel/rules.ts";
 import { isKeyValue } from "../key-value/key-value.ts";
 import { needsOwnRequest } from "../key-value/refusal.ts";
 import { storeTraits } from "../key-value/traits.ts";
@@ -13,19 +12,17 @@ import { isTemporary } from "./temporary-outcome.ts";
  * Selects a service's traits by its id and its state. They are no member of `Service`, because wrappers
  * that were written for released versions would not forward it.
  */
-export function traitsOf(service: Service, rules: Rules): ServiceTraits {
+export function traitsOf(service: Service): ServiceTraits {
   const usual: ServiceTraits = {
     clock: "agreed",
     kindOf: kindOfCall,
-    hasPureQueries: rules.plainReferences,
-    hasBackgroundWork: false,
     isData: () => true,
     countsLoneEvents: true,
     // Refusals are recognised in every service, which may contain the store or collections.
     isTemporary,
     needsOwnRequest,
-    retryMillisOf: rules.largeCollections ? retryMillisOf : () => undefined,
+    retryMillisOf,
   };
-  if (isKeyValue(service)) return { ...usual, ...storeTraits(service, rules) };
+  if (isKeyValue(service)) return { ...usual, ...storeTraits(service) };
   return service.state.background === undefined ? usual : { ...usual, ...COLLECTIONS_TRAITS };
 }

@@ -95,13 +95,12 @@ export class TestReplica {
   readonly #founding: Json | undefined;
   readonly #realm: boolean | undefined;
   #version: TestedVersion;
-  readonly #schedule = new Schedule(entriesInMemory(), true);
+  readonly #schedule = new Schedule(entriesInMemory());
   readonly #attachments = new AttachmentTable({
     self: 0,
     faults: FaultModel.hybrid(3),
     hostKeys: [],
     hash: digestOf,
-    hasOwners: true,
     ownerOf: accountOf,
   });
   readonly #dropped = new DroppedReferences(this.#attachments, this.#schedule);

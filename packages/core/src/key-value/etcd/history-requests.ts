@@ -58,18 +58,14 @@ export function readChanges(history: ChangeHistory, request: ChangesRequest, dra
   return whole === null ? failed : { type: "feed", changes: whole.changes, ...endBefore(whole.next) };
 }
 
-/**
- * Selects changes until a result is full or enough changes are visited. At feature level 4, a page ends
- * within a revision only directly before a selected change, so a watch that holds a part of a revision always
- * gets another event.
- */
+/** Selects changes until a result is full or enough changes are visited. */
 function select(
   history: ChangeHistory,
   { type, keys, after, withValues }: ChangesRequest,
   draft: StoreDraft,
 ): Page<PastChange> {
   const changes: PastChange[] = [];
-  const workEnd = history.work.units + history.pageWorkMax;
+  const workEnd = history.work.units + ETCD_LIMITS.pageWorkMax;
   let bytesLeft = PAGE_BYTES[type] - CHANGES_HEAD_BYTES;
   let visited = 0;
   let lastRevision = 0;
@@ -89,7 +85,7 @@ function select(
   return { changes, next: undefined };
 }
 
-/** Adds the new values, as far as they fit. Returns null if feature level 4 has not kept one of them. */
+/** Adds the new values, as far as they fit. Returns null if an unindexed change lacks one of them. */
 function complete(
   history: ChangeHistory,
   request: ChangesRequest,
@@ -143,7 +139,7 @@ export function newValuesOf(
   };
 }
 
-/** The new value of a put, or of a key's last change of feature level 4. */
+/** The new value of a put, or of a key's last unindexed change. */
 function rewoundTo(
   { chunks, indexedAfter }: ChangeHistory,
   change: PastChange,

@@ -1,5 +1,3 @@
-// An import wraps each of its requests in a step. While an import is unfinished, the store executes only such steps.
-import type { Rules } from "../../kernel/rules.ts";
 import { MalformedOperation } from "../../service/interface/service.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { DecodeError, Reader } from "../../wire/reader.ts";
@@ -43,13 +41,13 @@ export function encodeImportStep(phase: ImportPhase, id: number, request: Uint8A
 }
 
 /** Throws {@link DecodeError}. */
-export function decodeImportStep(operation: Uint8Array, rules?: Rules): ImportStep {
+export function decodeImportStep(operation: Uint8Array): ImportStep {
   const input = new Reader(operation.subarray(2));
   const phase = readChoice(input, PHASES);
   const id = input.u48();
   const request = input.raw(input.remaining);
   if (!isEtcdRequest(request)) throw new DecodeError("an unknown operation");
-  return { phase, id, request: decodeEtcdRequest(request, rules) };
+  return { phase, id, request: decodeEtcdRequest(request) };
 }
 
 /** Executes a step, which needs the right to write all keys. Returns the encoded result of its request. */

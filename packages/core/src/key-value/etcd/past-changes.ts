@@ -41,7 +41,7 @@ function readPage(
   workMax: number,
 ): ChangePage | undefined {
   const page = select(history, span, workMax);
-  // Changes of feature level 4 have no index, so the search for their new values has no small bound.
+  // The search for the new values of unindexed changes has no small bound.
   if (page.changes.some(({ revision }) => revision <= history.indexedAfter)) return undefined;
   const valueAfter = newValuesOf(history, { keys: intervalOfFilter(span.filter) }, draft, page);
   const out = new Writer();

@@ -1,7 +1,5 @@
-import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../../kernel/rules.ts";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../../service/storage/entries.ts";
+import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
 import { DecodeError, Reader } from "../../wire/reader.ts";
-import { checkUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
 import { type Interval, readChoice } from "../bytes.ts";
 import { type EtcdLeaseId, readChosenId, writeChosenId } from "../lease-id.ts";
@@ -40,10 +38,7 @@ const WITH_VALUES = [false, true, "sizes"] as const;
 /** The bit for `withCuts`, beside the index in `WITH_VALUES`. */
 const WITH_CUTS = 4;
 const TARGETS = ["value", "version", "createRevision", "modRevision", "lease"] as const;
-/**
- * From feature level 5, this value in place of a comparison's target or of a put's flag says that a lease's
- * id of 64 bits follows.
- */
+/** This value in place of a comparison's target or of a put's flag says that a lease's id of 64 bits follows. */
 const WIDE_LEASE = 255;
 /** An interval's end has one byte more than the longest key, if the interval holds only that key. */
 const BOUND_BYTES_MAX = KEY_BYTES_MAX + 1;
@@ -77,7 +72,7 @@ export interface EtcdRange {
   readonly take: number;
   /** Only the request `page` may ask for sizes. */
   readonly withValues: WithValues;
-  /** From feature level 7: whether a request's only step names the cuts of its rest, if it ends early. */
+  /** Whether a request's only step names the cuts of its rest, if it ends early. */
   readonly withCuts?: boolean;
 }
 
@@ -125,32 +120,26 @@ export type EtcdRequest =
    * none executes.
    */
   | { readonly type: "puts"; readonly puts: readonly BlindPut[] }
-  /** From feature level 5, `chosen` is the id of a new lease, or takes the place of the request's id. */
+  /** `chosen` is the id of a new lease, or takes the place of the request's id. */
   | { readonly type: "lease"; readonly request: LeaseRequest; readonly chosen?: EtcdLeaseId }
   /** Lists the leases if they fit into one page. */
   | { readonly type: "leases" }
-  /**
-   * From feature level 5: a page of the leases, or of one lease's keys. `from` is 0 or empty, or the `next`
-   * of a page.
-   */
+  /** A page of the leases, or of one lease's keys. `from` is 0 or empty, or the `next` of a page. */
   | { readonly type: "leasePage"; readonly from: number }
   | { readonly type: "leaseKeys"; readonly lease: EtcdLeaseId; readonly from: Uint8Array }
-  /** Asks for the size of the state. From feature level 5 on. */
+  /** Asks for the size of the state. */
   | { readonly type: "size" }
   | { readonly type: "compact"; readonly revision: number }
-  /** Continues at an unused revision above `revision`, and compacts up to there. From feature level 5 on. */
+  /** Continues at an unused revision above `revision`, and compacts up to there. */
   | { readonly type: "skip"; readonly revision: number }
   /**
    * Asks after which event a watch of `keys` from `revision` begins. The revision 0 stands for the next
    * change.
    */
   | { readonly type: "locate"; readonly keys: Interval; readonly revision: number }
-  /** From feature level 5: continues a range with a large result, also at a stored compacted revision. */
+  /** Continues a range with a large result, also at a stored compacted revision. */
   | (Omit<EtcdRange, "type"> & { readonly type: "page" })
-  /**
-   * Asks for the changes of `keys` after the event with the number `after`. A feed, from feature level 5 on,
-   * adds the keys and new values.
-   */
+  /** Asks for the changes of `keys` after the event with the number `after`. A feed adds the keys and new values. */
   | {
       /** A large feed fills a large result. */
       readonly type: "changes" | "feed" | "largeFeed";
@@ -208,12 +197,9 @@ export function encodeEtcdRequest(request: EtcdRequest): Uint8Array {
 }
 
 /** Decodes a request. Keys and values are views of `bytes`. Throws {@link DecodeError}. */
-export function decodeEtcdRequest(
-  bytes: Uint8Array,
-  rules: Rules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL }),
-): EtcdRequest {
+export function decodeEtcdRequest(bytes: Uint8Array): EtcdRequest {
   const input = new Reader(bytes.subarray(1));
-  const request = readRequest(input, rules);
+  const request = readRequest(input);
   input.end();
   return request;
 }
@@ -258,37 +244,34 @@ function writeInterval(out: Writer, { start, end }: Interval): Writer {
   return out.bytes(start).bytes(end);
 }
 
-function readRequest(input: Reader, rules: Rules): EtcdRequest {
+function readRequest(input: Reader): EtcdRequest {
   const type = readChoice(input, REQUESTS);
-  if ((type === "feed" || type === "largeFeed" || type === "page") && !rules.keptHistory)
-    throw new DecodeError("an unknown operation");
   switch (type) {
     case "transaction":
-      return readTransaction(input, rules, { parts: ETCD_LIMITS.partsMax }, 0);
+      return readTransaction(input, { parts: ETCD_LIMITS.partsMax }, 0);
     case "puts": {
       const length = input.count(ETCD_LIMITS.putsMax, BLIND_PUT_BYTES);
-      return { type, puts: Array.from({ length }, () => readBlindPut(input, rules)) };
+      return { type, puts: Array.from({ length }, () => readBlindPut(input)) };
     }
     case "lease":
       return { type, request: readLeaseRequest(input) };
     case "chosenLease":
-    case "leasePage":
-    case "leaseKeys":
-      if (!rules.largeLeases) throw new DecodeError("an unknown operation");
-      if (type === "leasePage") return { type, from: input.u48() };
-      if (type === "leaseKeys") return { type, lease: readChosenId(input), from: input.bytes(KEY_BYTES_MAX) };
       return { type: "lease", chosen: readLeaseId(input), request: readLeaseRequest(input) };
+    case "leasePage":
+      return { type, from: input.u48() };
+    case "leaseKeys":
+      return { type, lease: readChosenId(input), from: input.bytes(KEY_BYTES_MAX) };
     case "size":
     case "leases":
       return { type };
     case "compact":
       return { type, revision: input.u48() };
     case "skip":
-      return { type, revision: readSkipped(input, rules) };
+      return { type, revision: readSkipped(input) };
     case "locate":
       return { type, keys: readInterval(input), revision: input.u48() };
     case "page":
-      return { ...readRange(input, rules, true), type };
+      return { ...readRange(input, true), type };
     case "feed":
     case "largeFeed":
     case "changes":
@@ -296,12 +279,12 @@ function readRequest(input: Reader, rules: Rules): EtcdRequest {
   }
 }
 
-function readRange(input: Reader, rules: Rules, isPage: boolean): EtcdRange {
+function readRange(input: Reader, isPage: boolean): EtcdRange {
   const keys = readInterval(input);
   const revision = input.u48();
   const take = input.u48();
   const form = input.u8();
-  const withCuts = rules.rangeCuts && form >= WITH_CUTS;
+  const withCuts = form >= WITH_CUTS;
   const withValues = WITH_VALUES[withCuts ? form - WITH_CUTS : form];
   if (withValues === undefined || (withValues === "sizes" && !isPage))
     throw new DecodeError("an unknown operation");
@@ -320,19 +303,13 @@ function readLeaseId(input: Reader): EtcdLeaseId {
   return id;
 }
 
-function readSkipped(input: Reader, rules: Rules): number {
-  if (!rules.skippedRevisions) throw new DecodeError("an unknown operation");
+function readSkipped(input: Reader): number {
   const revision = input.u48();
   if (revision > SKIPPED_MAX) throw new DecodeError("a revision above 2^46");
   return revision;
 }
 
-function readTransaction(
-  input: Reader,
-  rules: Rules,
-  left: { parts: number },
-  depth: number,
-): EtcdTransaction {
+function readTransaction(input: Reader, left: { parts: number }, depth: number): EtcdTransaction {
   if (depth > ETCD_LIMITS.depthMax) throw new DecodeError("transactions that are nested too deeply");
   const list = <T>(read: () => T): T[] => {
     const count = input.count(left.parts, 1);
@@ -343,57 +320,54 @@ function readTransaction(
   };
   const readStep = (): EtcdStep => {
     const type = readChoice(input, STEPS);
-    if (type === "transaction") return readTransaction(input, rules, left, depth + 1);
-    if (type === "put") return readPut(input, rules);
-    if (type === "range") return readRange(input, rules, false);
+    if (type === "transaction") return readTransaction(input, left, depth + 1);
+    if (type === "put") return readPut(input);
+    if (type === "range") return readRange(input, false);
     return { type, keys: readInterval(input), withPrevious: input.flag() };
   };
-  const compare = list(() => readComparison(input, rules));
+  const compare = list(() => readComparison(input));
   return { type: "transaction", compare, success: list(readStep), failure: list(readStep) };
 }
 
-function readComparison(input: Reader, rules: Rules): EtcdComparison {
+function readComparison(input: Reader): EtcdComparison {
   const keys = readInterval(input);
   const operator = readChoice(input, OPERATORS);
   const choice = input.u8();
-  if (choice === WIDE_LEASE && rules.largeLeases)
-    return { keys, operator, target: "lease", operand: readChosenId(input) };
+  if (choice === WIDE_LEASE) return { keys, operator, target: "lease", operand: readChosenId(input) };
   const target = TARGETS[choice];
   if (target === undefined) throw new DecodeError("an unknown operation");
-  if (target === "value")
-    return { keys, operator, target, operand: readValue(input, rules, VALUE_BYTES_MAX) };
+  if (target === "value") return { keys, operator, target, operand: readValue(input) };
   return { keys, operator, target, operand: input.u48() - 1 };
 }
 
-function readPut(input: Reader, rules: Rules): EtcdPut {
-  const key = readKey(input, rules);
+function readPut(input: Reader): EtcdPut {
+  const key = readKey(input);
   const withPrevious = input.flag();
-  const lease = readLeaseOfPut(input, rules);
-  const value = input.flag() ? readValue(input, rules, ETCD_LIMITS.entryBytesMax - key.length) : null;
+  const lease = readLeaseOfPut(input);
+  const value = input.flag() ? readValue(input) : null;
   return { type: "put", key, value, lease, withPrevious };
 }
 
-function readLeaseOfPut(input: Reader, rules: Rules): EtcdLeaseId | null {
+function readLeaseOfPut(input: Reader): EtcdLeaseId | null {
   const form = input.u8();
-  if (form === WIDE_LEASE && rules.largeLeases) return readLeaseId(input);
+  if (form === WIDE_LEASE) return readLeaseId(input);
   if (form > 1) throw new DecodeError("an unknown operation");
   return form === 1 ? input.u48() : null;
 }
 
-function readBlindPut(input: Reader, rules: Rules): BlindPut {
-  const key = readKey(input, rules);
-  return { key, value: readValue(input, rules, ETCD_LIMITS.entryBytesMax - key.length), lease: input.u48() };
+function readBlindPut(input: Reader): BlindPut {
+  const key = readKey(input);
+  return { key, value: readValue(input), lease: input.u48() };
 }
 
-function readKey(input: Reader, rules: Rules): Uint8Array {
+function readKey(input: Reader): Uint8Array {
   const key = input.bytes(KEY_BYTES_MAX);
-  if (rules.binaryKeys) checkStoredKey(key);
-  else checkUtf8(key);
+  checkStoredKey(key);
   return key;
 }
 
-function readValue(input: Reader, rules: Rules, earlierBytesMax: number): Uint8Array {
-  return input.bytes(rules.largeValues ? LARGE_VALUE_BYTES_MAX : earlierBytesMax);
+function readValue(input: Reader): Uint8Array {
+  return input.bytes(LARGE_VALUE_BYTES_MAX);
 }
 
 function readInterval(input: Reader): Interval {

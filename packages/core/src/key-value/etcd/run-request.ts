@@ -1,5 +1,6 @@
 import { MalformedOperation } from "../../service/interface/service.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
+import { LIMITS } from "../../wire/limits.ts";
 import type { Rights } from "../access.ts";
 import { intervalOfPrefix, NO_BYTES } from "../bytes.ts";
 import { checkTransaction } from "../evaluator.ts";
@@ -32,7 +33,7 @@ export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: 
     throw new MalformedOperation("a question that would change the state");
   checkAccess(request, context.rights);
   return atomically(entries, context.invocation, expectedChanges(request), (draft) => {
-    draft.changeBytesMax = draft.largeBytesMax ?? draft.changeBytesMax;
+    draft.changeBytesMax = LIMITS.largeBytesMax;
     if (draft.history === null && !context.isQuery) prepare(draft);
     const { history } = draft;
     if (history === null) return encodeEtcdResult({ revision: 0, answer: { type: "indexing" } });

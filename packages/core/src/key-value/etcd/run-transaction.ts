@@ -95,8 +95,7 @@ export class EtcdTransactionRun {
     if (entries !== null) return { type: "delete", revision, count, entries, next: null };
     // The revision before has the previous values only if no earlier step has changed these keys.
     const { steps } = this.#evaluator;
-    if (steps.slice(0, steps.indexOf(step)).some((each) => writesWithin(each, keys)))
-      throw tooMuch(this.#draft);
+    if (steps.slice(0, steps.indexOf(step)).some((each) => writesWithin(each, keys))) throw tooMuch();
     return { type: "unlisted delete", revision, count, entries: [], next: null };
   }
 
@@ -116,7 +115,7 @@ export class EtcdTransactionRun {
     }
     const entries =
       withPrevious && before !== null ? [{ key, revisions: before.etcdRevisions, value: before.value }] : [];
-    if (!entries.every((entry) => this.#evaluator.takeRoomFor(entry))) throw tooMuch(this.#draft);
+    if (!entries.every((entry) => this.#evaluator.takeRoomFor(entry))) throw tooMuch();
     this.#draft.put(
       key,
       value ?? this.#copyOfKept(present(before, "a kept value").value),
@@ -152,9 +151,7 @@ export class EtcdTransactionRun {
     const { revision } = this.#history;
     if (next === null) return { type: "range", revision, count, entries, next };
     const isAlone = this.#evaluator.steps.length === 1 && this.#request.compare.length === 0;
-    // From feature level 5 every value fits, and an empty page has passed keys that were absent at its revision.
-    const isStuck = isAlone && count === 0 && !this.#draft.rules.keptHistory;
-    if (!isEtcdQuery(this.#request) || isStuck) throw tooMuch(this.#draft);
+    if (!isEtcdQuery(this.#request)) throw tooMuch();
     if (!isAlone) return { type: "range", revision, count: 0, entries: [], next: NO_BYTES };
     const page = { type: "range", revision, count, entries, next } as const;
     if (!this.#withCuts) return page;

@@ -1,9 +1,7 @@
-import type { Rules } from "../../kernel/rules.ts";
 import type { Retention } from "../../service/interface/service-traits.ts";
 import type { WorkMeter } from "../../service/values/work.ts";
 import type { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
-import { ETCD_LIMITS } from "../limits.ts";
 import type { PendingWrites } from "../pending-writes.ts";
 import type { Stored } from "../results.ts";
 import { HistoryChunks } from "./history-chunks.ts";
@@ -25,18 +23,13 @@ export class ChangeHistory {
   /** The changes of earlier operations. */
   readonly chunks: HistoryChunks;
   readonly work: WorkMeter;
-  /** The work after which a page ends. Feature level 4 has no such limit. */
-  readonly pageWorkMax: number;
   readonly #marks: Marks;
-  readonly #fillsLeaves: boolean;
   /** The changes of the running operation: those of its ended revisions, and those of its newest revision. */
   readonly #ended: PastChange[] = [];
   #pending: PastChange[] = [];
   #readsCompacted = false;
 
-  private constructor(writes: PendingWrites, marks: Marks, rules: Rules) {
-    this.#fillsLeaves = rules.bulkDeletions;
-    this.pageWorkMax = rules.keptHistory ? ETCD_LIMITS.pageWorkMax : Number.POSITIVE_INFINITY;
+  private constructor(writes: PendingWrites, marks: Marks) {
     this.chunks = new HistoryChunks(writes, marks);
     this.work = writes.work;
     this.#marks = marks;
@@ -46,14 +39,14 @@ export class ChangeHistory {
    * Begins the history of a store at its own revision. If keys have changed before, the history begins at an
    * unused revision.
    */
-  static begin(writes: PendingWrites, storeRevision: number, rules: Rules): ChangeHistory {
+  static begin(writes: PendingWrites, storeRevision: number): ChangeHistory {
     const [revision, compacted] = storeRevision === 1 ? [1, 0] : [storeRevision + 1, storeRevision + 1];
-    return new ChangeHistory(writes, firstMarks(revision, compacted, rules.keptHistory), rules);
+    return new ChangeHistory(writes, firstMarks(revision, compacted));
   }
 
   /** Reads what `commit` has written into the header. */
-  static read(writes: PendingWrites, input: Reader, rules: Rules): ChangeHistory {
-    return new ChangeHistory(writes, readMarks(input, rules.keptHistory), rules);
+  static read(writes: PendingWrites, input: Reader): ChangeHistory {
+    return new ChangeHistory(writes, readMarks(input));
   }
 
   /** The etcd revision, including the changes that the running operation has made so far. */
@@ -132,11 +125,8 @@ export class ChangeHistory {
 
   /** Ends the revision of the changes that were noted since the last call, if there are any. */
   endRevision(): void {
-    // At feature level 4 the history has a fixed size, and the end of a lease cannot be refused.
-    const lacksValue = !this.#marks.isKept && replacedBytesOf(this.#pending) > ETCD_LIMITS.replacedBytesMax;
     this.#marks.revision = this.revision;
-    if (lacksValue) this.compact(this.#marks.revision);
-    for (const change of this.#pending) this.#ended.push(lacksValue ? { ...change, lacksValue } : change);
+    for (const change of this.#pending) this.#ended.push(change);
     this.#pending = [];
   }
 
@@ -145,16 +135,11 @@ export class ChangeHistory {
     const marks = this.#marks;
     const workBefore = this.work.units;
     this.endRevision();
-    if (this.#ended.length > 0) this.chunks.append(this.#ended, this.#fillsLeaves);
+    if (this.#ended.length > 0) this.chunks.append(this.#ended);
     marks.credit = Math.min(
       marks.credit + Math.ceil(2 * (this.work.units - workBefore)),
       TRIM_WORK.creditMax,
     );
-    const { historyChangesMax, historyBytesMax } = ETCD_LIMITS;
-    while (!marks.isKept && (marks.changes > historyChangesMax || marks.bytes > historyBytesMax)) {
-      this.chunks.dropFirst();
-      this.compact(marks.wholeFrom);
-    }
     writeMarks(header, marks);
   }
 
@@ -196,8 +181,4 @@ export class ChangeHistory {
       marks.liveChunk += 1;
     }
   }
-}
-
-function replacedBytesOf(changes: readonly PastChange[]): number {
-  return changes.reduce((sum, { before }) => sum + (before?.value.length ?? 0), 0);
 }

@@ -83,7 +83,7 @@ export class HistoryChunks {
       yield* this.#changesOf(chunk).filter(isWanted);
   }
 
-  /** An interval's changes of feature level 4 after a revision. `visited` counts those of all keys. */
+  /** An interval's unindexed changes after a revision. `visited` counts those of all keys. */
   unindexedAfter(revision: number, interval: Interval): { changes: PastChange[]; visited: number } {
     if (revision >= this.#marks.indexedAfter) return { changes: [], visited: 0 };
     const isWanted = (position: Position): boolean => position.revision > revision;
@@ -138,18 +138,17 @@ export class HistoryChunks {
   }
 
   /** Appends changes to the last chunk and to new chunks. Each chunk is built once. */
-  append(changes: readonly PastChange[], fillsLeaves: boolean): void {
+  append(changes: readonly PastChange[]): void {
     const marks = this.#marks;
     const last = this.#openChunkFor(changes[0] as PastChange);
     const out = Writer.pooled(changes.reduce((sum, change) => sum + bytesMaxOf(change), last.length));
     const starts = this.#encode(changes, out.raw(last));
-    this.#versions?.flush(fillsLeaves);
+    this.#versions?.flush();
     const bytes = out.finish();
     for (const [index, start] of starts.entries())
       this.#writes.set(keyOfChunk(marks.lastChunk + index), bytes.subarray(start, starts[index + 1]));
     marks.lastChunk += starts.length - 1;
     this.#writes.work.units += (bytes.length - last.length) / WORK.storedBytesPerUnit;
-    marks.changes += changes.length;
     marks.bytes += bytes.length - last.length;
   }
 
@@ -158,11 +157,10 @@ export class HistoryChunks {
     const marks = this.#marks;
     const { bytes, offsets, lastRevision } = this.read(marks.firstChunk);
     this.versions.delete(offsets.filter((at) => isIndexedAt(bytes, at)).map((at) => changeAt(bytes, at)));
-    if (marks.isKept && (marks.firstChunk - marks.indexedChunk) % DIRECTORY_CHUNKS === DIRECTORY_CHUNKS - 1)
+    if ((marks.firstChunk - marks.indexedChunk) % DIRECTORY_CHUNKS === DIRECTORY_CHUNKS - 1)
       this.#setIndexRecord(this.#keyOfDirectory(marks.firstChunk), undefined);
     this.#writes.set(keyOfChunk(marks.firstChunk), undefined);
     marks.wholeFrom = Math.max(marks.wholeFrom, lastRevision + 1);
-    marks.changes -= offsets.length;
     marks.bytes -= bytes.length;
     marks.firstChunk += 1;
     marks.lastChunk = Math.max(marks.lastChunk, marks.firstChunk);
@@ -176,7 +174,7 @@ export class HistoryChunks {
   #openChunkFor(change: PastChange): Uint8Array {
     const marks = this.#marks;
     const last = this.#bytesOf(marks.lastChunk);
-    const isClosed = marks.isKept && marks.lastChunk < Math.max(marks.indexedChunk, marks.liveChunk);
+    const isClosed = marks.lastChunk < Math.max(marks.indexedChunk, marks.liveChunk);
     if (last.length === 0 || (!isClosed && last.length + bytesMaxOf(change) <= CONTINUED_BYTES_MAX))
       return last;
     marks.lastChunk += 1;
@@ -188,7 +186,7 @@ export class HistoryChunks {
    * begin.
    */
   #encode(changes: readonly PastChange[], out: Writer): number[] {
-    const { isKept, lastChunk } = this.#marks;
+    const { lastChunk } = this.#marks;
     const starts = [0];
     let revision = 0;
     let revisionStart = 0;
@@ -201,8 +199,7 @@ export class HistoryChunks {
         revisionStart = at;
       }
       const place = { chunk: lastChunk + starts.length - 1, offset: at - (starts.at(-1) as number) };
-      if (isKept && this.#enter(change, place, at - revisionStart))
-        writeIndexed(out.bytes(change.key), change);
+      if (this.#enter(change, place, at - revisionStart)) writeIndexed(out.bytes(change.key), change);
       else writeReplaced(out.bytes(change.key), change);
     }
     return starts;

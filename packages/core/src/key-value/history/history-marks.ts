@@ -7,15 +7,11 @@ export interface Marks {
   compacted: number;
   firstChunk: number;
   lastChunk: number;
-  /** The number of stored changes. Only feature level 4 needs and stores it. */
-  changes: number;
   /** The size of all chunks. */
   bytes: number;
-  /** Whether the history follows the rule `keptHistory`. Only then are the further marks stored. */
-  isKept: boolean;
   /**
-   * The last revision of feature level 4, and the chunk after it. The index of versions and the directory
-   * begin there.
+   * The index of versions and the directory begin after this revision, and with this chunk. The changes before
+   * are unindexed: feature level 4 has stored them.
    */
   indexedAfter: number;
   indexedChunk: number;
@@ -33,15 +29,13 @@ export interface Marks {
 }
 
 /** The marks of a history that begins at a revision. */
-export function firstMarks(revision: number, compacted: number, isKept: boolean): Marks {
+export function firstMarks(revision: number, compacted: number): Marks {
   return {
     revision,
     compacted,
     firstChunk: 0,
     lastChunk: 0,
-    changes: 0,
     bytes: 0,
-    isKept,
     indexedAfter: revision,
     indexedChunk: 0,
     indexBytes: 0,
@@ -53,22 +47,21 @@ export function firstMarks(revision: number, compacted: number, isKept: boolean)
   };
 }
 
-/** The marks of feature level 4 end with two numbers of 32 bits. */
+/** The marks of feature level 4 end with the number and the size of the changes, in 32 bits each. */
 const LEVEL_4_REST_BYTES = 8;
 
-/** Reads the marks of either feature level. A raise converts nothing else. */
-export function readMarks(input: Reader, isKept: boolean): Marks {
-  const marks = firstMarks(input.u48(), input.u48(), isKept);
+/** Reads what {@link writeMarks} has written, or the shorter marks of feature level 4. */
+export function readMarks(input: Reader): Marks {
+  const marks = firstMarks(input.u48(), input.u48());
   marks.firstChunk = input.u48();
   marks.lastChunk = input.u48();
   if (input.remaining === LEVEL_4_REST_BYTES) {
-    marks.changes = input.u32();
+    input.u32();
     marks.bytes = input.u32();
     marks.indexedChunk = marks.lastChunk + Number(marks.bytes > 0);
     marks.liveChunk = marks.firstChunk;
     return marks;
   }
-  marks.isKept = true;
   marks.bytes = input.u48();
   marks.indexedAfter = input.u48();
   marks.indexedChunk = input.u48();
@@ -83,7 +76,6 @@ export function readMarks(input: Reader, isKept: boolean): Marks {
 
 export function writeMarks(out: Writer, marks: Marks): Writer {
   out.u48(marks.revision).u48(marks.compacted).u48(marks.firstChunk).u48(marks.lastChunk);
-  if (!marks.isKept) return out.u32(marks.changes).u32(marks.bytes);
   out.u48(marks.bytes).u48(marks.indexedAfter).u48(marks.indexedChunk).u48(marks.indexBytes);
   out.u48(marks.wholeFrom).u48(marks.liveChunk).u48(marks.compactedBytes);
   return out.u48(marks.settled).u48(marks.credit);

@@ -25,7 +25,7 @@ export interface Replaced extends Position {
 /** A change in the history. */
 export interface PastChange extends Replaced {
   readonly key: Uint8Array;
-  /** False for all changes that were stored at feature level 4. */
+  /** False for all unindexed changes. */
   readonly isDeletion: boolean;
 }
 

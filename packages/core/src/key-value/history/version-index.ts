@@ -42,8 +42,8 @@ export class VersionIndex {
     this.#added.push({ key: entryKeyOf(change.key, change), value });
   }
 
-  flush(fillsLeaves: boolean): void {
-    this.#tree.addAll(this.#added.splice(0), fillsLeaves);
+  flush(): void {
+    this.#tree.addAll(this.#added.splice(0));
   }
 
   delete(changes: readonly PastChange[]): void {

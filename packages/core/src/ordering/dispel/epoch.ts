@@ -1,7 +1,8 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { type BatchRules, isValidWithMoves } from "../batch-validity.ts";
+import type { Hash } from "../../wire/value.ts";
+import { isValidWithMoves } from "../batch-validity.ts";
 import { ReliableBroadcasts } from "../reliable-broadcast.ts";
 import { BinaryConsensus } from "./binary-consensus.ts";
 import {
@@ -20,7 +21,8 @@ import { RoundVotes, type Supports } from "./round-votes.ts";
  */
 const PATIENCE = 2;
 
-export interface EpochOptions extends BatchRules {
+export interface EpochOptions {
+  readonly hash: Hash;
   readonly seq: SequenceNumber;
   readonly self: ReplicaId;
   readonly faults: FaultModel;
@@ -135,7 +137,7 @@ export class Epoch {
     if (!isWanted) {
       if (from !== proposer) return null;
       if (this.#broadcasts.first(proposer) !== null) return Misbehaviour.Equivocation;
-      if (!isValidWithMoves(batch, this.#options)) return Misbehaviour.BadValue;
+      if (!isValidWithMoves(batch, this.#options.hash)) return Misbehaviour.BadValue;
     }
     this.#broadcasts.keep(proposer, batch);
     this.#hasBegun = true;

@@ -64,8 +64,8 @@ export class Epochs implements Iterable<Epoch> {
 
   begin(seq: SequenceNumber): Epoch {
     const persist = (batch: DispelBatch): void => this.batchPorts[batch.proposer]?.persist(seq, batch);
-    const { self, faults, hash, parameters, silent } = this.#context;
-    const epoch = new Epoch({ seq, self, faults, hash, parameters, silent, persist });
+    const { self, faults, hash, silent } = this.#context;
+    const epoch = new Epoch({ seq, self, faults, hash, silent, persist });
     this.#epochs.set(seq, epoch);
     return epoch;
   }

@@ -179,7 +179,7 @@ export class Instances {
     const batch = present(proposal.value, "a new proposal must have its value");
     const commands = requestsOf(batch, context.hash).length;
     const mayPropose = mayDisseminate(proposal.view, limits.n, commands);
-    const verdict = mayPropose ? judgeBatch(batch, context) : Verdict.Fault;
+    const verdict = mayPropose ? judgeBatch(batch, context.hash) : Verdict.Fault;
     this.#lastJudged = { proposal, verdict };
     return verdict;
   }
@@ -198,11 +198,10 @@ export class Instances {
       evidence: ({ evidence }) => completeEvidence(evidence, this.#options.header),
       proposed: ({ seq, value }) => {
         const order = present(value, "an accepted proposal has its value");
-        this.#queueNotice({ type: "ordering", seq, list: orderListOf(order, limits.rules) });
+        this.#queueNotice({ type: "ordering", seq, list: orderListOf(order) });
       },
       contradicted: (first, second) => this.#onContradicted(this.orderInstance, first, second),
-      committed: (seq, value) =>
-        this.#queueNotice({ type: "ordered", seq, list: orderListOf(value, limits.rules) }),
+      committed: (seq, value) => this.#queueNotice({ type: "ordered", seq, list: orderListOf(value) }),
     };
   }
 

@@ -1,5 +1,4 @@
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
-import type { Rules } from "../../kernel/rules.ts";
 import {
   clientIdOf,
   hasSession,
@@ -29,7 +28,7 @@ export interface Reference {
   readonly type: "reference";
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;
-  /** The O-primary's reading of its clock for the slot's batch, from feature level 6. */
+  /** The O-primary's reading of its clock for the slot's batch. */
   readonly reading?: CarriedReading;
 }
 
@@ -71,8 +70,6 @@ export interface OrderLimits {
   readonly referencesPerInstanceMax: number;
   /** Number of D-instances. */
   readonly n: number;
-  /** The rules of the epoch; without them, every kind of entry is allowed. */
-  readonly rules?: Rules;
 }
 
 /** A decoded O-value. Malformed bytes decode to the empty list. */
@@ -109,20 +106,11 @@ function writeReference(out: Writer, { instance, seq, reading }: Reference): voi
   if (reading !== undefined) out.raw(reading.bytes);
 }
 
-/**
- * Decodes the entries of an O-value and caches the result in the value. Earlier versions cannot decode the
- * assignment of a client session or a reading, so under their `rules` a value with one is malformed.
- */
-export function orderListOf(value: Value, rules?: Rules): OrderList {
+/** Decodes the entries of an O-value and caches the result in the value. */
+export function orderListOf(value: Value): OrderList {
   const list = value.meaning instanceof OrderList ? value.meaning : parse(value.bytes);
   value.meaning = list;
-  if (rules === undefined || rules.batchTime) return list;
-  const isTooNew = list.entries.some((entry) =>
-    entry.type === "assign"
-      ? !rules.clientSessions && hasSession(entry.request.client)
-      : entry.reading !== undefined,
-  );
-  return isTooNew ? new OrderList([], false) : list;
+  return list;
 }
 
 /**

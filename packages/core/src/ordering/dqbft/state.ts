@@ -1,4 +1,3 @@
-import { rulesOf } from "../../kernel/rules.ts";
 import { InstanceProgress } from "../instance-progress.ts";
 import type { OrdererContext } from "../orderer.ts";
 import { Assignments } from "./assignments.ts";
@@ -28,7 +27,7 @@ export interface DqbftState {
 export function createState(recipe: DqbftRecipe, context: OrdererContext): DqbftState {
   const { n } = context.faults;
   const { orderEntriesMax: entriesMax, referencesPerInstanceMax } = context.parameters;
-  const limits = { entriesMax, referencesPerInstanceMax, n, rules: rulesOf(context.parameters) };
+  const limits = { entriesMax, referencesPerInstanceMax, n };
   const authenticator = new Authenticator(recipe, context);
   const headers = new Headers(n);
   const header = ({ instance, seq }: Reference) => headers.get(instance, seq);

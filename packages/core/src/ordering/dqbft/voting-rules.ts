@@ -22,7 +22,7 @@ export function judgeOrder(
   limits: OrderLimits,
   hasEvidence: HasEvidence = () => false,
 ): Verdict {
-  const list = orderListOf(value, limits.rules);
+  const list = orderListOf(value);
   if (!withinLimits(list, limits)) return Verdict.Fault;
   let used = 0;
   for (const entry of list.entries) {

@@ -301,7 +301,7 @@ class HotStuff implements Orderer {
       if (
         block.view === this.#pacemaker.view &&
         this.#window.allowsVote(block) &&
-        isValidWithMoves(block, this.#context) &&
+        isValidWithMoves(block, this.#context.hash) &&
         this.#voter.allows(link)
       )
         this.#voter.cast(link);

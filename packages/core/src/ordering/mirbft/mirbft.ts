@@ -21,7 +21,6 @@ import {
 } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
-import { rulesOf } from "../../kernel/rules.ts";
 import type { Check } from "../../wire/check.ts";
 import type { Anchor } from "../../wire/peers/anchor.ts";
 import { noop, requestsOf } from "../../wire/peers/batch.ts";
@@ -285,11 +284,10 @@ class MirBft implements Orderer {
     if (turn > this.#schedule.turn) return Verdict.Hold;
     const leader = this.#schedule.leaderOf(seq);
     const requests = requestsOf(batch, hash);
-    const { batchTime } = rulesOf(this.#context.parameters);
     const isOwner = requests.every(
-      (each) => this.#schedule.ownerOf(each.client, turn) === leader || (batchTime && isBatchReading(each)),
+      (each) => this.#schedule.ownerOf(each.client, turn) === leader || isBatchReading(each),
     );
-    const verdict = isOwner ? judgeBatch(batch, this.#context) : Verdict.Fault;
+    const verdict = isOwner ? judgeBatch(batch, this.#context.hash) : Verdict.Fault;
     if (verdict === Verdict.Fault) this.#accuseLeader(view, seq);
     return verdict;
   }

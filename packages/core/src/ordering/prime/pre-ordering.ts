@@ -1,7 +1,7 @@
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { type BatchRules, isValidWithMoves } from "../batch-validity.ts";
+import { isValidWithMoves } from "../batch-validity.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { Numbers } from "./eligibility.ts";
 import { type BatchAck, PrimeAcks, type PrimeBatch } from "./messages.ts";
@@ -10,7 +10,7 @@ import { type BatchSlot, SlotFactory, Stream } from "./stream.ts";
 /** Number of slots of each coordinator that are cached for counting acknowledgements. */
 const CACHED = 8;
 
-export interface PreOrderingOptions extends BatchRules, Pick<OrdererContext, "self" | "faults" | "observer"> {
+export interface PreOrderingOptions extends Pick<OrdererContext, "hash" | "self" | "faults" | "observer"> {
   /**
    * One port per coordinator. Each coordinator's batches are logged in a separate instance, because the log
    * holds only one record per instance, kind and number.
@@ -142,7 +142,7 @@ export class PreOrdering {
       this.#options.port.send(coordinator, new PrimeAcks(slot.ownAcks(coordinator)));
       return slot.acknowledged?.digest === batch.digest ? null : Misbehaviour.Equivocation;
     }
-    if (!isValidWithMoves(batch, this.#options)) return Misbehaviour.BadValue;
+    if (!isValidWithMoves(batch, this.#options.hash)) return Misbehaviour.BadValue;
     this.#options.ports[coordinator]?.persist(batch.number, batch);
     this.#acknowledge(batch);
     return null;

@@ -7,7 +7,7 @@ import { type AssignRequest, type Message, Proposal } from "../../wire/peers/mes
 import { DecodeError, Reader, unlessMalformed } from "../../wire/reader.ts";
 import { type Hash, Value } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
-import { areValidMoves, type BatchRules, batchChecks, judgeBatch, valueIn } from "../batch-validity.ts";
+import { areValidMoves, batchChecks, judgeBatch, valueIn } from "../batch-validity.ts";
 
 /** The first four bytes of a filler. A batch has its request count there, which is never this large. */
 const MARK = 0xffff_ffff;
@@ -78,16 +78,16 @@ function parse(bytes: Uint8Array): Filler {
 export function judgeContribution(
   { view, value }: Pick<Proposal, "view" | "value">,
   n: number,
-  rules: BatchRules,
+  hash: Hash,
 ): Verdict {
   if (value === null) return Verdict.Fault;
   const filler = fillerOf(value);
   if (filler !== null) {
-    const valid = filler.wellFormed && areValidMoves(filler.moves, rules);
+    const valid = filler.wellFormed && areValidMoves(filler.moves);
     return valid ? Verdict.Accept : Verdict.Fault;
   }
-  if (view % n !== 0 && requestsOf(value, rules.hash).length > 0) return Verdict.Fault;
-  return judgeBatch(value, rules);
+  if (view % n !== 0 && requestsOf(value, hash).length > 0) return Verdict.Fault;
+  return judgeBatch(value, hash);
 }
 
 /**

@@ -98,7 +98,7 @@ export class Instances {
   #superior(instance: ReplicaId): Superior {
     const { faults, superior } = this.#context;
     return {
-      judge: (proposal) => judgeContribution(proposal, faults.n, this.#context),
+      judge: (proposal) => judgeContribution(proposal, faults.n, this.#context.hash),
       proposed: (proposal) => void this.#notices.push({ type: "proposed", instance, proposal }),
       contradicted: (first, second) => {
         this.#notices.push({ type: "contradicted", proof: new Contradiction(instance, first, second) });

@@ -219,7 +219,7 @@ class Single implements Orderer {
     const { superior, observer } = this.#context;
     return {
       judge: ({ view, value }) => {
-        const verdict = judgeBatch(present(value, "a new proposal must have its value"), this.#context);
+        const verdict = judgeBatch(present(value, "a new proposal must have its value"), this.#context.hash);
         if (verdict === Verdict.Fault) this.#watch.accuse(view);
         return verdict;
       },

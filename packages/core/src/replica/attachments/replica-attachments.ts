@@ -25,14 +25,13 @@ export interface ReplicaAttachments {
   whenDurable(deliver: () => void): void;
 }
 
-/** Undefined below feature level 8. */
+/** Connects the table of attachments with the parts that answer queries and submit reports. */
 export function attachmentsOf(
   { attachments: table, users }: ExecutionState,
   queries: StateQueries,
   clock: ClockReader,
-): ReplicaAttachments | undefined {
-  if (table === undefined) return undefined;
-  const callerOf = (key: Digest): Digest => users?.callerOf(key) ?? key;
+): ReplicaAttachments {
+  const callerOf = (key: Digest): Digest => users.callerOf(key);
   return {
     table,
     callerOf,

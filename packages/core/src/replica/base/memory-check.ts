@@ -3,8 +3,6 @@ import { type Outbox, Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import { type ReplicaId, ROOT } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { rulesOf } from "../../kernel/rules.ts";
-import type { Parameters } from "../../parameters.ts";
 import { Milestones } from "../../wire/peers/milestones.ts";
 
 /** What the driver knows about the stored data that a replica starts from. */
@@ -16,16 +14,9 @@ export interface MemoryOrigin {
 export interface MemoryCheckOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  readonly parameters: Parameters;
   readonly outbox: Outbox;
   readonly origin: MemoryOrigin;
 }
-
-/**
- * Later versions send `Milestones` with every `Status`. A peer that sends this many statuses and no
- * milestones runs version 0.1.0.
- */
-const STATUSES_WITHOUT_MILESTONES = 2;
 
 /**
  * Keeps a replica that was started on an old copy of its data from contradicting messages that it signed
@@ -37,10 +28,6 @@ const STATUSES_WITHOUT_MILESTONES = 2;
  * + 1 peers run, peers that form a quorum with this replica suffice after one status period, so a cluster can
  * start with f replicas down. A replica that knows that its data is lost adopts the milestone that f + 1
  * peers confirm.
- *
- * Version 0.1.0 keeps no milestones. In a cluster that this version can join, such a peer counts as a peer
- * that remembers nothing. A faulty peer gains nothing by posing as that version, because it can also claim to
- * remember nothing.
  */
 export class MemoryCheck {
   readonly #self: ReplicaId;
@@ -56,11 +43,6 @@ export class MemoryCheck {
   readonly #newestMilestones: number[];
   /** For each peer, the newest milestone of this replica that the peer has reported. */
   readonly #reportedByPeer = new Map<ReplicaId, number>();
-  /**
-   * The number of statuses from each peer that has sent no milestones. Null if every peer must send
-   * milestones.
-   */
-  readonly #statuses: Map<ReplicaId, number> | null;
   /** The `certify` effects held back until signing is safe; null once they are released. */
   #withheldEffects: Effect[] | null = [];
   #isOldCopy = false;
@@ -73,14 +55,13 @@ export class MemoryCheck {
   /** Whether enough peers for a quorum had agreed one status period ago. */
   #hadQuorum = false;
 
-  constructor({ self, faults, parameters, outbox, origin }: MemoryCheckOptions) {
+  constructor({ self, faults, outbox, origin }: MemoryCheckOptions) {
     this.#self = self;
     this.#faults = faults;
     this.#outbox = outbox;
     this.#port = new Port(outbox, ROOT);
     this.#isDataLost = origin.lost;
     this.#newestMilestones = Array.from({ length: faults.n }, () => 0);
-    this.#statuses = rulesOf(parameters).milestones ? null : new Map();
   }
 
   /**
@@ -129,17 +110,9 @@ export class MemoryCheck {
     this.#hadQuorum = hasQuorum;
   }
 
-  /** Counts the statuses of peers that have sent no milestones. */
-  onStatus(from: ReplicaId): void {
-    if (this.#statuses === null || this.#withheldEffects === null || this.#reportedByPeer.has(from)) return;
-    this.#statuses.set(from, (this.#statuses.get(from) ?? 0) + 1);
-    this.#evaluateReports();
-  }
-
   onMilestones(from: ReplicaId, { asks, newest }: Milestones): void {
     if (newest.length !== this.#faults.n) return this.#port.report(from, Misbehaviour.BadValue);
     this.#recordMilestone(from, newest[from] ?? 0);
-    this.#statuses?.delete(from);
     this.#reportedByPeer.set(from, newest[this.#self] ?? 0);
     this.#evaluateReports();
     if (asks) this.#port.send(from, this.#milestonesMessage(false));
@@ -166,11 +139,7 @@ export class MemoryCheck {
 
   /** Number of peers whose reports allow this replica to sign. */
   #confirmingPeers(): number {
-    const counts = [...(this.#statuses?.values() ?? [])];
-    const withoutMilestones = counts.filter((count) => count >= STATUSES_WITHOUT_MILESTONES).length;
-    return (
-      withoutMilestones + this.#reportedByPeer.size - (this.#isDataLost ? 0 : this.#laterReports().length)
-    );
+    return this.#reportedByPeer.size - (this.#isDataLost ? 0 : this.#laterReports().length);
   }
 
   #refuse(): void {

@@ -11,7 +11,7 @@ const COMMAND_BYTES_MIN = 512;
  */
 const STEP_BYTES = 4_194_304;
 /** A unit of work counts as this many bytes, because a short command can change thousands of entries. */
-const UNIT_BYTES = 8;
+const UNIT_BYTES = 16;
 /**
  * Scattered commands change a page each until most pages have changed, so a large state has its checkpoints farther
  * apart: by the state's size in these units, 128 MiB. The most is what a restart still replays within seconds.
@@ -23,7 +23,7 @@ const REQUESTED_SLOTS_MIN = 16;
 /** What the disks demand of checkpoints. */
 interface DiskDemand {
   hasDiskRefusal: boolean;
-  readonly account?: { readonly checkpointBytes: number } | undefined;
+  readonly account: { readonly checkpointBytes: number };
 }
 
 /**
@@ -50,7 +50,7 @@ export class CheckpointWork {
   }
 
   get isCheckpointDue(): boolean {
-    if (this.#batchBytes >= (this.#quota?.account?.checkpointBytes ?? Number.POSITIVE_INFINITY)) return true;
+    if (this.#batchBytes >= (this.#quota?.account.checkpointBytes ?? Number.POSITIVE_INFINITY)) return true;
     if (this.#units * UNIT_BYTES >= this.#bytesMax) return true;
     if (this.#bytes >= this.#distanceFactor * this.#bytesMax) return true;
     return this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN;
@@ -82,8 +82,7 @@ export class CheckpointWork {
   }
 
   /** Notes the size of the service's state after an entry, which is equal at all replicas. */
-  noteState(sizes?: { readonly isOpen: boolean; readonly serviceBytes: number }): void {
-    const bytes = sizes?.isOpen ? sizes.serviceBytes : 0;
+  noteState(bytes: number): void {
     this.#distanceFactor = Math.min(DISTANCE.factorMax, Math.max(1, bytes / DISTANCE.stateBytes));
   }
 

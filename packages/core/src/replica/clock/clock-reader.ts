@@ -225,7 +225,7 @@ export class ClockReader {
 
   /** Batches can end the need for a round. When it is needed again, the next reading must not wait as a repeat. */
   #forgetReadings(): void {
-    if (this.#time.comesWithBatches) this.#readingCount = 0;
+    if (this.#time.isAvailable) this.#readingCount = 0;
   }
 
   #readForBatch(): CountedReading | null {

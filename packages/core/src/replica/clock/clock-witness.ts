@@ -37,7 +37,7 @@ export class ClockWitness {
     const { self, time } = this.#options;
     const { hostKeys, epoch } = time.batchRule;
     const host = hostKeys[self];
-    const shown = time.comesWithBatches ? this.#read() : null;
+    const shown = time.isAvailable ? this.#read() : null;
     if (host === undefined || shown === null) return then(null);
     const { clock, offset } = shown;
     const fields = batchReadingFields(host, { epoch, clock, elapsed: withinRange(clock - offset), subject });

@@ -32,6 +32,12 @@ const TOO_MANY: Outcome = {
 };
 const NOT_DECLARED = "the service takes no attachments: its definition lacks the member attachments";
 
+/** Whether the operation announces, reserves or cancels an upload. */
+export function isAboutUpload(operation: Uint8Array): boolean {
+  const kind = operation[0];
+  return kind === OperationKind.Announce || kind === OperationKind.Reserve || kind === OperationKind.Cancel;
+}
+
 /** Executes announcements, reservations and cancellations, and asks the service who may upload and download. */
 export class AttachmentRunner {
   readonly #table: AttachmentTable;
@@ -44,16 +50,10 @@ export class AttachmentRunner {
     this.#runQuery = runQuery;
   }
 
-  /** Whether the operation is a reservation or a cancellation, and the feature level has those. */
-  takes(operation: Uint8Array): boolean {
-    const kind = operation[0];
-    return (kind === OperationKind.Reserve || kind === OperationKind.Cancel) && this.#table.hasOwners;
-  }
-
   /** Returns null if the operation must wait for the agreed time. */
   run(operation: Uint8Array, occasion: Occasion): Outcome | null {
     const announcement = unlessMalformed(() => decodeAnnouncement(operation));
-    if (announcement === null || !this.#table.isOpen) return { ok: false, code: OutcomeCode.Malformed };
+    if (announcement === null) return { ok: false, code: OutcomeCode.Malformed };
     const flaw = flawOfUpload(announcement);
     if (flaw !== null) return { ok: false, code: OutcomeCode.InvalidArguments, text: flaw };
 

@@ -1,7 +1,7 @@
 import type { Effect } from "../../effects/effects.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
-import { type Rules, rulesOf } from "../../kernel/rules.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { BackgroundWork } from "../../service/interface/background-work.ts";
 import type { PendingCommands } from "../../service/interface/pending-commands.ts";
@@ -22,7 +22,6 @@ import { type Conversion, EpochState, type EpochStateOptions } from "../state/me
 import { type Identities, Membership } from "../state/members/membership.ts";
 import { StateQuota } from "../state/quota/state-quota.ts";
 import { KeptReplies } from "../state/retention/kept-replies.ts";
-import { hasStorageAccount } from "../state/retention/retention.ts";
 import { Shares } from "../state/retention/shares.ts";
 import type { DirectPart } from "../state/tree/tree-parts.ts";
 import { UserRunner } from "../state/users/user-runner.ts";
@@ -93,8 +92,6 @@ export interface StateParts {
   readonly direct?: readonly DirectPart[] | undefined;
   readonly quota?: StateQuota | undefined;
   readonly traits?: ServiceTraits;
-  /** Level 1 if absent. */
-  readonly rules?: Rules | undefined;
 }
 
 /** All parts of the replicated state except the orderer's part, and the executor that changes them. */
@@ -107,11 +104,10 @@ export interface ExecutionState extends StateParts {
   readonly unfinished: UnfinishedCommand;
   readonly events: EventLog;
   readonly keys: KeyTable;
-  /** Both are undefined below feature level 7. */
-  readonly users: UserTable | undefined;
-  readonly userRunner: UserRunner | undefined;
-  /** Undefined below feature level 8. */
-  readonly attachments: AttachmentTable | undefined;
+  readonly quota: StateQuota;
+  readonly users: UserTable;
+  readonly userRunner: UserRunner;
+  readonly attachments: AttachmentTable;
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state, and the driver's. */
   readonly sources: readonly ReadSource[];
@@ -129,20 +125,28 @@ export interface ExecutionState extends StateParts {
  * on the same state.
  */
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
-  const { self, faults, parameters, hash, service, push, isPartitioned, identities = null } = options;
+  const {
+    self,
+    faults,
+    parameters,
+    hash,
+    service,
+    push,
+    isPartitioned,
+    identities = null,
+    hostKeys = [],
+  } = options;
   const { clients, keys, events, shares } = retainedPartsOf(options, () => quota);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
   const epoch: EpochState = epochStateOf(options, members, () => time);
-  const hostKeys = rulesOf(parameters).applications ? (options.hostKeys ?? []) : [];
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;
-  const rules = rulesOf(parameters);
-  const traits = traitsOf(service, rules);
+  const traits = traitsOf(service);
   const unfinished = new UnfinishedCommand();
-  const turns = new WorkTurns(unfinished, rules);
-  const callerOf = (key: Digest): Digest => users?.callerOf(key) ?? key;
+  const turns = new WorkTurns(unfinished);
+  const callerOf = (key: Digest): Digest => users.callerOf(key);
   const time = new AgreedTime({
     faults,
     parameters,
@@ -154,25 +158,23 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     callerOf,
   });
   const { users, userRunner } = userPartsOf(options, clients, time);
-  const sources = readSourcesOf(options, { events, unfinished, users }, () => quota);
+  const sources = readSourcesOf(options, { events, unfinished, users, traits }, () => quota);
   const attachments = attachmentTableOf(options, epoch, time);
   const schedule = time.commands;
-  const quota: StateQuota | undefined = rules.stateQuota
-    ? new StateQuota({
-        faults,
-        parameters,
-        hash,
-        hostKeys,
-        service,
-        traits,
-        clients,
-        attachments,
-        keys,
-        events,
-        shares,
-        schedule,
-      })
-    : undefined;
+  const quota: StateQuota = new StateQuota({
+    faults,
+    parameters,
+    hash,
+    hostKeys,
+    service,
+    traits,
+    clients,
+    attachments,
+    keys,
+    events,
+    shares,
+    schedule,
+  });
   const { clientPolicy, replies, explainsFailures, observer, evicted, taken } = options;
   const { onCall, onUserCall, onResults, onScheduledFailure, onQueueBehind } = options;
   const executor = new Executor({
@@ -197,7 +199,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     unfinished,
     users,
     userRunner,
-    turns: rules.workLimits ? turns : undefined,
+    turns,
     n: faults.n,
     clients,
     members,
@@ -206,9 +208,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     events,
     attachments,
     schedule,
-    keyed: rules.idempotencyKeys
-      ? new KeyedRunner(keys, time, { hash, traits, rules, clientPolicy })
-      : undefined,
+    keyed: new KeyedRunner(keys, time, { hash, traits, clientPolicy }),
     get partitioned() {
       return isPartitioned();
     },
@@ -216,8 +216,6 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const enterEpoch = (restore: () => void): void => {
     epoch.enter(restore);
     enterParts({ time, quota, events, users, attachments }, options.epoch?.restoredAt);
-    if (options.epoch?.restoredAt !== undefined && rulesOf(options.parameters).uploadsEndAtRestore)
-      attachments?.expireAll();
   };
   return {
     clients,
@@ -226,9 +224,8 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     service: service.state,
     attachments,
     // Each part that keeps its entries directly in the state tree must be listed here.
-    direct: [...(users ? [users] : []), events, time, keys, turns, ...(attachments ? [attachments] : [])],
+    direct: [users, events, time, keys, turns, attachments],
     quota,
-    rules,
     traits,
     turns,
     unfinished,
@@ -272,48 +269,39 @@ function enterParts(
   restoredAt: number | undefined,
 ): void {
   time.enterEpoch();
-  quota?.enterEpoch();
-  attachments?.enterEpoch();
-  users?.enterEpoch(restoredAt !== undefined);
+  quota.enterEpoch();
+  attachments.enterEpoch();
+  users.enterEpoch(restoredAt !== undefined);
   if (restoredAt === undefined) return;
   events.renumberAfter(numberAtRestore(restoredAt, events.count));
   time.commands.skipNumbers(events.restoreMark);
   time.forgetAgreedTime();
+  attachments.expireAll();
 }
 
 function attachmentTableOf(
-  { parameters, self, faults, hash, clientPolicy, hostKeys = [] }: ExecutionStateOptions,
+  { self, faults, hash, clientPolicy, hostKeys = [] }: ExecutionStateOptions,
   epoch: EpochState,
   time: AgreedTime,
-): AttachmentTable | undefined {
-  const rules = rulesOf(parameters);
-  if (!rules.attachments) return undefined;
+): AttachmentTable {
   return new AttachmentTable({
     self,
     faults,
     hostKeys,
     hash,
-    hasOwners: rules.ownedUploads,
     ownerOf: (caller) => ownerOf(clientPolicy, caller, hash),
     required: () => epoch.pending?.change.required,
     onDue: () => time.onChange(),
   });
 }
 
-function userPartsOf(
-  { parameters, clientPolicy, hash }: ExecutionStateOptions,
-  clients: ClientTable,
-  time: AgreedTime,
-) {
-  if (!rulesOf(parameters).certifiedUsers) return {};
+function userPartsOf({ clientPolicy, hash }: ExecutionStateOptions, clients: ClientTable, time: AgreedTime) {
   const isWaiting = (key: Digest): boolean => time.deferred.hasKey(key);
   const options = {
     clientPolicy,
     hash,
     clients,
     isWaiting,
-    remembersSignOuts: rulesOf(parameters).lastingSignOuts,
-    identifiesKeys: rulesOf(parameters).sealingKeys,
     now: () => time.now,
     onChange: () => time.onChange(),
   };
@@ -321,19 +309,18 @@ function userPartsOf(
   return { users, userRunner: new UserRunner(users, options) };
 }
 
-/** The parts whose size the quota's account limits, from feature level 6. */
-function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuota | undefined) {
+/** The parts whose size the quota's account limits. */
+function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuota) {
   const { faults, parameters } = options;
   const shares = new Shares(parameters);
-  const applied = hasStorageAccount(parameters) ? shares : undefined;
-  const replies = new KeptReplies(options.keptBytesMax, applied);
+  const replies = new KeptReplies(options.keptBytesMax, shares);
   return {
     shares,
     clients: new ClientTable(faults.n, parameters.pipeline, replies, parameters.clientsMax),
     keys: new KeyTable(
       options.keyShareBytes,
-      applied,
-      () => quotaOf()?.account?.limits.idempotency,
+      shares,
+      () => quotaOf().account.limits.idempotency,
       parameters.retention?.idempotency,
     ),
     events: new EventLog(parameters),
@@ -342,25 +329,19 @@ function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuo
 
 function readSourcesOf(
   options: ExecutionStateOptions,
-  { events, unfinished, users }: Pick<ExecutionState, "events" | "unfinished" | "users">,
-  quotaOf: () => StateQuota | undefined,
+  { events, unfinished, users, traits }: Pick<ExecutionState, "traits" | "events" | "unfinished" | "users">,
+  quotaOf: () => StateQuota,
 ): ReadSource[] {
   const { parameters, service, epoch, clientPolicy: policy, readSources = [] } = options;
   const ofDriver = readSources.map((source) =>
     restrictHistory(source, events, policy, epoch?.administrators?.keys),
   );
-  // Events are served only if the state was a tree from slot 0. Otherwise the log lacks the earlier events.
-  if (parameters.treeFrom !== 0) return ofDriver;
-  const rules = rulesOf(parameters);
-  const { suitsOldLibrary, changesIn } = traitsOf(service, rules);
-  const clients = rules.eventReaders
-    ? { epoch: epoch?.number ?? 0, policy, suitsOldLibrary, users, eventRoles: rules.eventRoles }
-    : undefined;
+  const { changesIn } = traits;
+  const suitsOldLibrary = rulesOf(parameters).uniformReads ? undefined : traits.suitsOldLibrary;
+  const clients = { epoch: epoch?.number ?? 0, policy, suitsOldLibrary, users };
   const sources = [new EventSource(events, service, unfinished, clients), ...ofDriver];
-  if (changesIn === undefined || !rules.followedReads) return sources;
-  const open: ChangeSourceParts["open"] = (work) => {
-    const entries = quotaOf()?.sizes.serviceEntries;
-    return entries === undefined ? null : changesIn(entries, { work, restoreMark: events.restoreMark });
-  };
+  if (changesIn === undefined) return sources;
+  const open: ChangeSourceParts["open"] = (work) =>
+    changesIn(quotaOf().sizes.serviceEntries, { work, restoreMark: events.restoreMark });
   return [...sources, new ChangeSource({ events, service, open })];
 }

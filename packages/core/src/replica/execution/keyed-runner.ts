@@ -1,4 +1,3 @@
-import type { Rules } from "../../kernel/rules.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/clients/reply.ts";
@@ -34,7 +33,6 @@ const DISKS_FULL: Outcome = {
 interface Context extends Pick<InvocationOptions, "clientPolicy"> {
   readonly hash: Hash;
   readonly traits: ServiceTraits;
-  readonly rules: Rules;
 }
 
 type Time = Pick<AgreedTime, "isAvailable" | "now" | "serviceTime">;
@@ -58,13 +56,11 @@ export class KeyedRunner {
   readonly #time: Time;
   readonly #hash: Hash;
   readonly #traits: ServiceTraits;
-  readonly #rules: Rules;
   readonly #policy: Context["clientPolicy"];
 
-  constructor(table: KeyTable, time: Time, { hash, traits, rules, clientPolicy }: Context) {
+  constructor(table: KeyTable, time: Time, { hash, traits, clientPolicy }: Context) {
     this.#policy = clientPolicy;
     this.#traits = traits;
-    this.#rules = rules;
     this.#table = table;
     this.#time = time;
     this.#hash = hash;
@@ -80,13 +76,13 @@ export class KeyedRunner {
     areDisksFull: boolean,
     execute: (plain: Uint8Array) => Outcome | null,
   ): Outcome | null {
-    if (this.#rules.sharedNotes && isNote(operation)) return this.#runNote(operation, occasion, areDisksFull);
+    if (isNote(operation)) return this.#runNote(operation, occasion, areDisksFull);
     const isForReceipt = operation[0] === OperationKind.Receipt;
     const command = this.#commandOf(operation, isForReceipt);
     if (command === null) return { ok: false, code: OutcomeCode.Malformed };
     const { key, body } = command;
     const own = { identity: occasion.caller, key };
-    const mark = new CallMark(command, isForReceipt, this.#hash, this.#rules.sharedKeyedCalls);
+    const mark = new CallMark(command, isForReceipt, this.#hash);
     for (const each of [own, ...command.former]) {
       const record = this.#table.get(each);
       if (record !== undefined) return repeatOf(record, mark, each === own);
@@ -130,14 +126,13 @@ export class KeyedRunner {
     return name === undefined ? ["caller", caller] : ["keys", name];
   }
 
-  /** Null if the command is malformed, or needs what this cluster lacks. */
+  /** Null if the command is malformed, or the cluster has no agreed time. */
   #commandOf(operation: Uint8Array, isForReceipt: boolean): KeyedCommand | null {
     const command = unlessMalformed(() => decodeKeyedCommand(operation.subarray(isForReceipt ? 1 : 0)));
-    // Earlier libraries would take the receipt of a success with a position for that of a failure.
-    if (command?.asksPosition && (isForReceipt || !this.#rules.keyedPositions)) return null;
+    // A command may ask for a receipt or for its position, but not for both.
+    if (command?.asksPosition && isForReceipt) return null;
     // A user's keys have no secret salt, so anybody could guess them and get their outcomes.
-    if (this.#rules.certifiedUsers && command?.former.some(({ identity }) => isUserOrOrganisation(identity)))
-      return null;
+    if (command?.former.some(({ identity }) => isUserOrOrganisation(identity))) return null;
     return this.#time.isAvailable ? command : null;
   }
 

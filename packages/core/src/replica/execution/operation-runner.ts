@@ -1,5 +1,4 @@
 import type { Digest } from "../../kernel/ids.ts";
-import { rulesOf } from "../../kernel/rules.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import {
   InvalidArguments,
@@ -20,7 +19,7 @@ import type { ResultBudget } from "../../wire/clients/result-budget.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import type { UserRunner } from "../state/users/user-runner.ts";
 import type { UserTable } from "../state/users/user-table.ts";
-import { AttachmentRunner } from "./attachment-runner.ts";
+import { AttachmentRunner, isAboutUpload } from "./attachment-runner.ts";
 import type { Caller } from "./invocation/caller-reads.ts";
 import { type InvocationOptions, nameOfCaller, type Occasion } from "./invocation/occasion.ts";
 import { RunningInvocation } from "./invocation/running-invocation.ts";
@@ -44,11 +43,11 @@ export interface OperationRunnerOptions extends InvocationOptions {
   readonly service: Service;
   /** Selected for the service if absent. */
   readonly traits?: ServiceTraits | undefined;
-  /** Runs commands with idempotency keys; absent below feature level 5. */
+  /** The runner of queries outside the order has neither `keyed` nor `userRunner`. */
   readonly keyed?: KeyedRunner | undefined;
-  /** Both are absent below feature level 7. */
-  readonly users?: UserTable | undefined;
   readonly userRunner?: UserRunner | undefined;
+  /** Absent outside a replica, where no key is certified. */
+  readonly users?: UserTable | undefined;
   /**
    * Whether a failed command's reply includes the message that the service threw. Must be equal at all
    * replicas, because replies are part of the replicated state.
@@ -85,11 +84,11 @@ export class OperationRunner {
   /** Whether that query has read replicated data outside the service's state. */
   hasReadReplica = false;
   readonly traits: ServiceTraits;
-  /** Undefined below feature level 8. */
+  /** Undefined without a table of attachments. */
   readonly attachments: AttachmentRunner | undefined;
   readonly #options: OperationRunnerOptions;
-  /** The invocation that the service gets with each operation; undefined below feature level 3. */
-  readonly #invocation: RunningInvocation | undefined;
+  /** The invocation that the service gets with each operation. */
+  readonly #invocation: RunningInvocation;
   readonly #readers: TimeReaders | undefined;
   readonly #operationBytesMax: number;
   readonly #resultBytesMax: number;
@@ -99,14 +98,13 @@ export class OperationRunner {
 
   constructor(options: OperationRunnerOptions, readers?: TimeReaders) {
     this.#options = options;
-    const rules = rulesOf(options.parameters);
-    this.#readers = rules.batchTime ? readers : undefined;
-    this.traits = options.traits ?? traitsOf(options.service, rules);
+    this.#readers = readers;
+    this.traits = options.traits ?? traitsOf(options.service);
     const large = this.traits.largeBytesMax;
     this.#operationBytesMax = large ?? LIMITS.operationBytesMax;
     this.#resultBytesMax = large ?? LIMITS.resultBytesMax;
-    this.#invocation = rules.applications ? new RunningInvocation(options, large) : undefined;
-    this.work = this.#invocation?.work ?? { units: 0 };
+    this.#invocation = new RunningInvocation(options, large);
+    this.work = this.#invocation.work;
     this.attachments =
       options.attachments &&
       new AttachmentRunner(options.attachments, options.quota, (query, occasion) =>
@@ -166,7 +164,7 @@ export class OperationRunner {
    */
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {
     if (operation.length > this.#operationBytesMax) return MALFORMED;
-    if (operation[0] === OperationKind.Read && rulesOf(this.#options.parameters).unkeptReads)
+    if (operation[0] === OperationKind.Read)
       return this.runOne(
         encodeOperation(OperationKind.Query, operation.subarray(1)),
         occasion,
@@ -176,12 +174,10 @@ export class OperationRunner {
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
       return this.#runKeyed(operation, occasion, index, isBundled);
     if (operation[0] === OperationKind.Users) return this.#runOnUsers(operation, occasion);
-    if (operation[0] === OperationKind.Announce || this.attachments?.takes(operation))
-      return this.#runOnUploads(operation, occasion);
-    this.#invocation?.begin(occasion, index, isBundled);
+    if (isAboutUpload(operation)) return this.#runOnUploads(operation, occasion);
+    this.#invocation.begin(occasion, index, isBundled);
     if (operation[0] === OperationKind.Cursor) return this.#callForCursor(operation.subarray(1), occasion);
-    const isForReceipt = operation[0] === OperationKind.Receipt && this.#invocation !== undefined;
-    return isForReceipt
+    return operation[0] === OperationKind.Receipt
       ? this.#callForReceipt(operation.subarray(1), occasion)
       : this.#call(operation, occasion);
   }
@@ -224,11 +220,11 @@ export class OperationRunner {
     if (reader === null) return null;
     const { caller, user } = reader;
     const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
-    this.#invocation?.begin(occasion, 0);
+    this.#invocation.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);
-    this.callerReads = this.#invocation?.reads.callerReads ?? 0;
-    this.hasReadReplica = this.#invocation?.reads.hasReadReplica === true;
-    return this.#invocation?.needsTime === true ? null : outcome;
+    this.callerReads = this.#invocation.reads.callerReads;
+    this.hasReadReplica = this.#invocation.reads.hasReadReplica;
+    return this.#invocation.needsTime ? null : outcome;
   }
 
   /** The caller that a query of this key has outside the order; null if the key is certified, and has ended. */
@@ -259,8 +255,7 @@ export class OperationRunner {
   }
 
   #callForCursor(query: Uint8Array, occasion: Occasion): Outcome | null {
-    const { parameters, events } = this.#options;
-    if (!rulesOf(parameters).queryCursors) return MALFORMED;
+    const { events } = this.#options;
     const outcome = this.#call(encodeOperation(OperationKind.Query, query), occasion);
     if (outcome?.ok !== true) return outcome;
     const result = encodeCursorResult({ newestEvent: events?.count ?? 0, result: outcome.result });
@@ -285,17 +280,17 @@ export class OperationRunner {
       withSizes: undefined,
     };
     let result: Uint8Array;
-    if (isCommand) invocation?.beginCommand();
+    if (isCommand) invocation.beginCommand();
     try {
       result = isCommand ? service.apply(body, invocation) : service.query(body, invocation);
     } catch (error) {
       return this.#endFailed(operation, occasion, error, units);
     } finally {
-      if (invocation?.hasAskedTime || occasion.time !== null) this.#noteUseOfTime(body, occasion);
+      if (invocation.hasAskedTime || occasion.time !== null) this.#noteUseOfTime(body, occasion);
     }
     // A service that has caught `TimeNeeded` and returned may have changed its state, so the operation must not run again.
     const outcome: Outcome =
-      invocation?.endCommand(true) ??
+      invocation.endCommand(true) ??
       (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
     onCall?.({ operation, occasion, outcome, error: undefined, usage: this.work.usage });
     return outcome;
@@ -307,13 +302,13 @@ export class OperationRunner {
   }
 
   #noteUseOfTime(body: Uint8Array, { isScheduled }: Occasion): void {
-    if (!isScheduled) this.#readers?.note(body, this.#invocation?.hasAskedTime === true);
+    if (!isScheduled) this.#readers?.note(body, this.#invocation.hasAskedTime);
   }
 
   /** Ends a run that has thrown. `units` is the work before that run. */
   #endFailed(operation: Uint8Array, occasion: Occasion, error: unknown, units: number): Outcome | null {
-    const failure = this.#invocation?.endCommand(false) ?? this.#failure(error);
-    const repeats = this.#invocation?.beginRepetition() === true;
+    const failure = this.#invocation.endCommand(false) ?? this.#failure(error);
+    const repeats = this.#invocation.beginRepetition();
     this.#options.onCall?.({
       operation,
       occasion,
@@ -331,7 +326,7 @@ export class OperationRunner {
     // Damage to this replica's own disk stops the replica. It must not become an outcome, which other
     // replicas lack.
     if (error instanceof DamagedStateError) throw error;
-    if (this.#invocation?.needsTime === true) return null;
+    if (this.#invocation.needsTime) return null;
     if (error instanceof StepsPending) {
       this.#awaited = "turn";
       this.work.units += WORK.failure;
@@ -340,9 +335,7 @@ export class OperationRunner {
     if (error instanceof MalformedOperation) return MALFORMED;
     if (error instanceof MissingRole)
       return { ok: false, code: OutcomeCode.Forbidden, text: failureText(error) };
-    const { explainsFailures, parameters = {} } = this.#options;
-    const message = explainsFailures === true ? failureText(error) : "";
-    const text = rulesOf(parameters).failureDetails ? withDetails(message, error) : message;
+    const text = withDetails(this.#options.explainsFailures === true ? failureText(error) : "", error);
     const code = error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
     return { ok: false, code, text };
   }

@@ -1,5 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
+import type { Parameters } from "../../parameters.ts";
 import { OperationKind } from "../../service/interface/operation.ts";
 import { hasSession } from "../../wire/clients/client-id.ts";
 import { encodeOutcome, OutcomeCode } from "../../wire/clients/reply.ts";
@@ -12,7 +14,7 @@ import type { ClientTable } from "../state/clients/client-table.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { NO_TIME, type Occasion, type TimeAnswer } from "./invocation/occasion.ts";
-import { type Awaited, OperationRunner, type OperationRunnerOptions } from "./operation-runner.ts";
+import { type Awaited, OperationRunner } from "./operation-runner.ts";
 import { roundTasks, type TaskParts } from "./round-tasks.ts";
 import type { ScheduledParts } from "./run-scheduled.ts";
 import { runDueCommands } from "./run-scheduled.ts";
@@ -23,11 +25,9 @@ import { bytesOf, type Deferred } from "./time/deferred-requests.ts";
 import { Rounds } from "./time/rounds.ts";
 import { WORK_LIMITS } from "./time/work-limits.ts";
 
-export interface RequestRunnerOptions
-  extends OperationRunnerOptions,
-    Pick<TaskParts, "time" | "keys" | "unfinished" | "turns" | "onScheduledFailure" | "onQueueBehind"> {
+export interface RequestRunnerOptions extends Omit<TaskParts, "operations" | "epoch" | "onWork" | "onStep"> {
   readonly clients: Pick<ClientTable, "isWithinBudget" | "setWithinBudget">;
-  readonly parameters: NonNullable<TaskParts["parameters"]>;
+  readonly parameters: Parameters;
   readonly epoch: Pick<EpochState, "hasEnded" | "clientChange" | "isPreparing" | "trySwitch">;
   /**
    * Called when a request was deferred or a clock reading was executed. The request gets no reply now, but
@@ -145,8 +145,8 @@ export class RequestRunner {
     if (request.valid !== true) return true;
     time.executeReading(request, this.rounds);
     const held = readingOf(request)?.held;
-    if (held === undefined) this.#options.quota?.takeReading(request);
-    else this.#options.attachments?.addHolder(request.client, held);
+    if (held === undefined) this.#options.quota.takeReading(request);
+    else this.#options.attachments.addHolder(request.client, held);
     taken?.(request.client, request.timestamp);
     return true;
   }
@@ -182,8 +182,7 @@ export class RequestRunner {
    * its call has seen, and for a certificate, which may have expired since.
    */
   readonly #needsRound = (operation: Uint8Array): boolean =>
-    operation[0] === OperationKind.Receipt ||
-    (operation[0] === OperationKind.Users && this.#options.users !== undefined);
+    operation[0] === OperationKind.Receipt || operation[0] === OperationKind.Users;
 
   /**
    * Finishes a client's deferred requests at once, because a later request of the client cannot be deferred
@@ -205,8 +204,8 @@ export class RequestRunner {
     const { time, epoch, turns, quota } = this.#options;
     if (epoch.hasEnded) return this.#endEpoch(epoch.clientChange, entry);
     const ending = time.endEntry(this.rounds);
-    turns?.repay(ending !== Ending.Entry);
-    quota?.sequences?.pace.advance(time.isStalled(ending) ? null : time.now);
+    turns.repay(ending !== Ending.Entry);
+    quota.sequences?.pace.advance(time.isStalled(ending) ? null : time.now);
     this.rounds.run(ending, entry);
   }
 
@@ -220,7 +219,7 @@ export class RequestRunner {
     if (change === null) return;
     for (const deferred of time.deferred.all()) {
       const { request } = deferred;
-      const isOfUser = this.#options.users?.keys.get(request.identity) !== undefined;
+      const isOfUser = this.#options.users.keys.get(request.identity) !== undefined;
       if (isOfUser || change.lossOf(request.identity) !== "admission") continue;
       const results = request.operations.map((_, index) => deferred.results[index] ?? REMOVED_OUTCOME);
       time.onChange();
@@ -237,7 +236,7 @@ export class RequestRunner {
   #resumeAll(time: AgreedTime, entry: RunningEntry): void {
     for (const deferred of time.deferred.all()) {
       if (
-        this.#options.turns?.waiting.has(this.#callerOf(deferred.request)) !== true &&
+        !this.#options.turns.waiting.has(this.#callerOf(deferred.request)) &&
         this.#resume(time, deferred, entry) &&
         entry.bytes >= LIMITS.entryResultsBytesMax
       )
@@ -249,7 +248,7 @@ export class RequestRunner {
   #runTurn(time: AgreedTime, identity: Digest, entry: RunningEntry): void {
     for (const deferred of time.deferred.ofCaller(identity)) {
       this.#resume(time, deferred, entry);
-      if (this.#options.turns?.waiting.has(identity) === true) return;
+      if (this.#options.turns.waiting.has(identity)) return;
     }
   }
 
@@ -260,8 +259,7 @@ export class RequestRunner {
   #resume(time: AgreedTime, deferred: Deferred, entry: RunningEntry): boolean {
     const { request } = deferred;
     if (time.deferred.of(request.client)[0] !== deferred) return false;
-    const hasTime =
-      deferred.round <= time.agreedRound && !(this.#options.turns !== undefined && time.commands.holdsTime);
+    const hasTime = deferred.round <= time.agreedRound && !time.commands.holdsTime;
     if (deferred.needsTime && !hasTime) return true;
 
     const results = [...deferred.results];
@@ -294,19 +292,19 @@ export class RequestRunner {
     const { request, results } = running;
     const { clients, quota, users } = this.#options;
     // A key can end while its request waits.
-    const refusal = users?.refusalOf(request.client, request);
+    const refusal = users.refusalOf(request.client, request);
     if (refusal) {
       const outcome = encodeOutcome(outcomeOfUserRefusal(refusal));
       while (results.length < request.count) results.push(outcome);
       return null;
     }
-    quota?.sequences?.begin();
+    quota.sequences?.begin();
     const stop = this.#runAllowed(running, entry, time);
     if (typeof time === "number") this.#options.time.commands.onTimedRequest(time);
     const hasEnded = stop === null || stop === "exceeded";
     const seconds =
-      quota?.sequences?.charge(this.#callerOf(request), hasEnded ? request.bytes.length : 0) ?? 0;
-    if (seconds > 0) quota?.sequences?.pace.add(this.#callerOf(request), seconds);
+      quota.sequences?.charge(this.#callerOf(request), hasEnded ? request.bytes.length : 0) ?? 0;
+    if (seconds > 0) quota.sequences?.pace.add(this.#callerOf(request), seconds);
     if (!hasEnded) return stop;
     if (request.budget !== undefined) clients.setWithinBudget(request.client, stop === null);
     while (results.length < request.count) results.push(RETURNED_OUTCOME);
@@ -344,29 +342,31 @@ export class RequestRunner {
   /** Whether the request, if it is deferred, waits for what its own account has done, and not for the cluster. */
   waitsForOwnAccount(request: Request): boolean {
     const caller = this.#callerOf(request);
-    return this.#options.turns?.isInDebt(caller) === true || this.#mustWait(caller, undefined);
+    return this.#options.turns.isInDebt(caller) || this.#mustWait(caller, undefined);
   }
 
   /** Whether the caller has written too much lately, or must follow due commands of its own account. */
   #mustWait(caller: Digest, firstTime: number | undefined): boolean {
     const { quota, time } = this.#options;
-    if (quota?.sequences?.pace.mustWait(caller) === true) return true;
+    if (quota.sequences?.pace.mustWait(caller) === true) return true;
     return time.commands.isBehind(caller, firstTime || time.now);
   }
 
   #callerOf({ identity }: Request): Digest {
-    return this.#options.users?.callerOf(identity) ?? identity;
+    return this.#options.users.callerOf(identity);
   }
 
   #occasionOf(request: Request, { seq, entry }: Delivery, time: TimeAnswer): Occasion {
     const { identity: key, digest: origin } = request;
-    const certified = this.#options.users?.keys.get(key);
+    const certified = this.#options.users.keys.get(key);
     const caller = certified?.caller ?? key;
     const user = certified?.user;
     const serviceTime = this.#options.time.serviceTime;
     // A replica's gateway asks for its receipts without a session too.
     const isForOldLibrary =
-      !hasSession(request.client) && request.operations[0]?.[0] !== OperationKind.Receipt;
+      !rulesOf(this.#options.parameters).uniformReads &&
+      !hasSession(request.client) &&
+      request.operations[0]?.[0] !== OperationKind.Receipt;
     return { caller, user, key, origin, isScheduled: false, seq, entry, time, serviceTime, isForOldLibrary };
   }
 }
@@ -389,7 +389,7 @@ function takeBatchTime(
 ): boolean {
   const { time, hash, unfinished, operations, quota } = parts;
   const last = requests.at(-1);
-  if (last === undefined || !isBatchReading(last) || !time.comesWithBatches) return false;
+  if (last === undefined || !isBatchReading(last) || !time.isAvailable) return false;
   if (demand.holdsTime || unfinished.isPending) return false;
   const agreed = batchClockOf(requests, subjectOf(requests, hash), time.batchRule);
   if (agreed === null || !time.advanceByBatch(agreed.clock)) return false;
@@ -397,7 +397,7 @@ function takeBatchTime(
   // All batches between two rounds share one round's limit, so scheduled commands cannot slow every entry.
   if (time.commands.hasDue && time.commands.workInBatches < WORK_LIMITS.scheduledMax) {
     operations.work.units = time.commands.workInBatches;
-    quota?.sequences?.begin();
+    quota.sequences?.begin();
     const count = runDueCommands(parts, delivery);
     time.commands.workInBatches = Math.ceil(operations.work.units) + count;
   }

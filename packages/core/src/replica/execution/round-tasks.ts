@@ -3,7 +3,6 @@ import type { Delivery } from "../../ordering/orderer.ts";
 import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
-import { hasStorageAccount } from "../state/retention/retention.ts";
 import type { UserTable } from "../state/users/user-table.ts";
 import { runDueCommands, runQueuesBehind, runSteps, type ScheduledParts } from "./run-scheduled.ts";
 import { Ending } from "./time/agreed-time.ts";
@@ -16,7 +15,8 @@ interface Delivered {
 /** The parts of a replica on which the tasks work. */
 export interface TaskParts extends ScheduledParts {
   readonly keys: KeyTable;
-  readonly attachments?: AttachmentTable | undefined;
+  readonly users: UserTable;
+  readonly attachments: AttachmentTable;
   readonly epoch: Pick<EpochState, "hasEnded" | "isPreparing" | "trySwitch">;
   /** Counts a step, which brings the next checkpoint nearer. */
   readonly onStep: () => void;
@@ -37,21 +37,20 @@ export function roundTasks<Entry extends Delivered>(
   parts: TaskParts,
   requests: Requests<Entry>,
 ): RoundTask<Entry>[] {
-  const hasBackground = parts.operations.traits.hasBackgroundWork || hasStorageAccount(parts.parameters);
   return [
     keyExpiry(parts),
-    parts.users !== undefined && userExpiry(parts.users),
-    parts.attachments !== undefined && uploadExpiry(parts.attachments, parts),
-    hasBackground && conversions(parts),
+    userExpiry(parts),
+    uploadExpiry(parts),
+    conversions(parts),
     commandSteps(parts),
     scheduledCommands(parts),
     deferredRequests(parts, requests),
     workTurns(parts, requests),
     queuesBehind(parts),
     budgetStart(parts),
-    hasBackground && trimming(parts),
-    ...(parts.operations.traits.hasBackgroundWork ? preparation(parts) : []),
-  ].filter((task) => task !== false);
+    trimming(parts),
+    ...preparation(parts),
+  ];
 }
 
 function keyExpiry({ keys, time }: TaskParts): RoundTask<unknown> {
@@ -66,7 +65,7 @@ function keyExpiry({ keys, time }: TaskParts): RoundTask<unknown> {
 }
 
 /** Certificates expire by the agreed time, even if the service reads the elapsed time. */
-function userExpiry(users: UserTable): RoundTask<unknown> {
+function userExpiry({ users }: TaskParts): RoundTask<unknown> {
   return {
     hasWork: () => users.keys.size > 0,
     due: ({ clock }) => users.keys.firstDue - clock,
@@ -76,7 +75,7 @@ function userExpiry(users: UserTable): RoundTask<unknown> {
   };
 }
 
-function uploadExpiry(attachments: AttachmentTable, { time }: TaskParts): RoundTask<unknown> {
+function uploadExpiry({ attachments, time }: TaskParts): RoundTask<unknown> {
   return {
     hasWork: () => attachments.totals.uploads > 0,
     due: ({ clock }) => attachments.dueTime - clock,
@@ -98,7 +97,7 @@ function conversions({ service, epoch, quota, onStep }: TaskParts): RoundTask<un
       const converts = hasWork();
       if (converts) service.state.background?.step();
       // A round counts one step for conversions and trimming together.
-      if (converts || quota?.needsTrim === true) onStep();
+      if (converts || quota.needsTrim) onStep();
     },
   };
 }
@@ -113,7 +112,7 @@ function commandSteps(parts: TaskParts): RoundTask<Delivered> {
     step({ delivery }) {
       // The work of these steps also counts against the round's limit for scheduled commands.
       operations.work.units = 0;
-      parts.quota?.sequences?.begin();
+      parts.quota.sequences?.begin();
       if (runSteps(parts, delivery)) onStep();
     },
   };
@@ -149,11 +148,11 @@ function deferredRequests<Entry>(
     hasWork: () => time.deferred.size > 0,
     due: () => 0,
     needsClocks() {
-      const hasOtherCause = (turns?.waiting.size ?? 0) > 0 || unfinished.isPending;
+      const hasOtherCause = turns.waiting.size > 0 || unfinished.isPending;
       return !hasOtherCause || [...time.deferred.all()].some(({ needsTime }) => needsTime);
     },
     holdsTime() {
-      const oldest = time.deferred.oldestExcept(turns?.waiting);
+      const oldest = time.deferred.oldestExcept(turns.waiting);
       return oldest !== undefined && oldest.round <= time.agreedRound;
     },
     after: Ending.Round,
@@ -166,15 +165,14 @@ function deferredRequests<Entry>(
 /** A request that waits for a turn is deferred, and so asks for rounds. A high debt asks for one earlier. */
 function workTurns<Entry>({ time, turns }: TaskParts, requests: Requests<Entry>): RoundTask<Entry> {
   return {
-    hasWork: () => turns !== undefined && (turns.waiting.size > 0 || turns.wantsEarlyRound),
-    isBehind: () => turns?.hasBacklog === true,
-    due: turns?.hasEarlyTurns ? () => (turns.wantsEarlyRound ? 0 : Number.POSITIVE_INFINITY) : "never",
+    hasWork: () => turns.waiting.size > 0 || turns.wantsEarlyRound,
+    isBehind: () => turns.hasBacklog,
+    due: () => (turns.wantsEarlyRound ? 0 : Number.POSITIVE_INFINITY),
     after: Ending.Entry,
     step(entry) {
-      if (turns !== undefined && turns.waiting.size > 0)
-        turns.giveTurns((identity) => requests.runTurn(identity, entry));
+      if (turns.waiting.size > 0) turns.giveTurns((identity) => requests.runTurn(identity, entry));
       // Replicas read their clocks only after a change.
-      if (turns?.wantsEarlyRound) time.onChange();
+      if (turns.wantsEarlyRound) time.onChange();
     },
   };
 }
@@ -206,10 +204,10 @@ function budgetStart({ time }: TaskParts): RoundTask<unknown> {
 /** Frees events and history beyond their retentions. */
 function trimming({ epoch, quota }: TaskParts): RoundTask<unknown> {
   return {
-    hasWork: () => !epoch.hasEnded && quota?.needsTrim === true,
+    hasWork: () => !epoch.hasEnded && quota.needsTrim,
     due: "paced",
     after: Ending.Entry,
-    step: () => quota?.trim(),
+    step: () => quota.trim(),
   };
 }
 

@@ -5,6 +5,7 @@ import { type Outcome, OutcomeCode } from "../../wire/clients/reply.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
 import { QUOTA_LIMITS } from "../state/quota/quota-limits.ts";
+import type { StateQuota } from "../state/quota/state-quota.ts";
 import { type ScheduledCommand, scheduledBytesOf } from "./invocation/schedule-changes.ts";
 import type { OperationRunner, OperationRunnerOptions } from "./operation-runner.ts";
 import type { AgreedTime } from "./time/agreed-time.ts";
@@ -21,8 +22,8 @@ export interface ScheduledParts extends OperationRunnerOptions {
   readonly operations: OperationRunner;
   readonly time: AgreedTime;
   readonly unfinished: UnfinishedCommand;
-  /** Absent below feature level 5. */
-  readonly turns?: WorkTurns | undefined;
+  readonly turns: WorkTurns;
+  readonly quota: StateQuota;
   /** Is given the units of work of each scheduled command. */
   readonly onWork: (units: number) => void;
   /** Called when a scheduled command has failed. No client learns of the failure. */
@@ -49,7 +50,7 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
   const operation = encodeOperation(OperationKind.Command, steps.command);
   const { smallState } = steps;
   const isSmall =
-    smallState !== undefined && (parts.quota?.size?.countedBytes ?? Infinity) <= smallState.bytesMax;
+    smallState !== undefined && (parts.quota.size?.countedBytes ?? Infinity) <= smallState.bytesMax;
   const { roundWork } = isSmall ? smallState : steps;
   let outcome: Outcome | null;
   do {
@@ -61,9 +62,9 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
     unfinished.caller = caller;
     if (outcome) parts.onScheduledFailure?.({ at: now, caller, command: steps.command }, outcome);
   }
-  parts.quota?.sequences?.charge(caller);
+  parts.quota.sequences?.charge(caller);
   unfinished.isBetweenSteps = unfinished.isPending;
-  parts.turns?.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
+  parts.turns.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
   return !(isSmall && unfinished.isPending);
 }
 
@@ -79,7 +80,7 @@ export function runDueCommands(parts: ScheduledParts, delivery: Delivery): numbe
   while (pending !== null && commands.hasDue && hasRoom(parts, count)) {
     const first = present(pending.order.first, "a due command");
     const account = accountOfQueue(first.queue);
-    if (budgets?.isUsedUp(first) && parts.turns?.isAtLimit(account)) {
+    if (budgets?.isUsedUp(first) && parts.turns.isAtLimit(account)) {
       if (!(deferred.hasOtherThan(account) || pending.hasOtherThan(account))) break;
       pending.order.setBehind(first.queue);
       parts.onQueueBehind?.(present(pending.find(first.number), "a due command"));
@@ -101,12 +102,12 @@ export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void
   const { time, turns, operations, quota } = parts;
   const { order } = present(time.commands.pending, "the schedule must exist");
   operations.work.units = 0;
-  quota?.sequences?.begin();
+  quota.sequences?.begin();
   let count = 0;
   for (const queue of order.behind) {
     const first = order.dueIn(queue, time.now);
     if (first === undefined) order.rejoin(queue);
-    else if (hasRoom(parts, count) && !turns?.isAtLimit(accountOfQueue(queue))) {
+    else if (hasRoom(parts, count) && !turns.isAtLimit(accountOfQueue(queue))) {
       runCommand(parts, first, delivery);
       count += 1;
       // The queue moves to the end, where this loop meets it again.
@@ -116,9 +117,8 @@ export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void
 }
 
 /** Whether a further command may begin after `count` others. */
-function hasRoom({ turns, operations }: ScheduledParts, count: number): boolean {
-  if (count === TIME_LIMITS.scheduledPerEntryMax) return false;
-  return turns === undefined || operations.work.units < WORK_LIMITS.scheduledMax;
+function hasRoom({ operations }: ScheduledParts, count: number): boolean {
+  return count < TIME_LIMITS.scheduledPerEntryMax && operations.work.units < WORK_LIMITS.scheduledMax;
 }
 
 function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: Delivery): void {
@@ -143,10 +143,10 @@ function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: D
   const outcome = operations.runOne(operation, occasion, 0);
   const { units } = operations.work;
   parts.onWork(units - before);
-  parts.quota?.sequences?.charge(scheduled.caller);
+  parts.quota.sequences?.charge(scheduled.caller);
   const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
   const debt = Math.max(charged - before, budgets?.isUsedUp(place) ? QUEUE_LIMITS.commandMin : 0);
-  if (debt > 0) turns?.addDebt(scheduled.caller, debt);
+  if (debt > 0) turns.addDebt(scheduled.caller, debt);
   budgets?.spend(place, units - before);
   if (outcome?.ok !== false) return;
   if (outcome.code === OutcomeCode.QuotaExceeded)

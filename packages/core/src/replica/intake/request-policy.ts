@@ -116,6 +116,6 @@ export class RequestPolicy {
     if (executor.maySubmit(client, request)) return null;
     if (!executor.admits(client)) return RefusalCode.NotAdmitted;
     // This replica may not yet have executed the renewal that the request expects.
-    return request?.expected === undefined ? RefusalCode.TooManyClients : RefusalCode.Busy;
+    return RefusalCode.Busy;
   }
 }

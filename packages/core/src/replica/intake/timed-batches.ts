@@ -71,7 +71,7 @@ export class TimedBatches {
   /** Takes a new batch. Returns false if the batch need not wait. */
   hold(requests: readonly Request[]): boolean {
     const { self, time, hash, port, witness } = this.#options;
-    const needsTime = time.isNeededBy(requests) && time.comesWithBatches && this.#pausedPeriods === 0;
+    const needsTime = time.isNeededBy(requests) && time.isAvailable && this.#pausedPeriods === 0;
     if (!needsTime && this.waiting.length === 0) return false;
 
     const subject = needsTime ? subjectOf(requests, hash) : null;

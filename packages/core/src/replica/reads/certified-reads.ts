@@ -1,6 +1,4 @@
 import type { ReplicaId } from "../../kernel/ids.ts";
-import { rulesOf } from "../../kernel/rules.ts";
-import type { Parameters } from "../../parameters.ts";
 import type { Callers } from "../../wire/clients/accounts.ts";
 import { ReadRefusal } from "../../wire/clients/client-reads.ts";
 import { ReadAsk, type ReadFollow, ReadShare } from "../../wire/clients/read-messages.ts";
@@ -21,7 +19,6 @@ import type { UnanimousReads } from "./unanimous/unanimous-reads.ts";
 import { WaitingReads } from "./waiting-reads.ts";
 
 export interface CertifiedReadsOptions extends PagesAheadOptions, Callers {
-  readonly parameters: Pick<Parameters, "featureLevel">;
   readonly clientPolicy: ClientPolicy;
   readonly readCounts?: ReadCounts | undefined;
   readonly users?: UserTable | undefined;
@@ -43,25 +40,24 @@ export class CertifiedReads {
   readonly #collector: ReadCollector;
   readonly #signer: ReadSigner;
   readonly #waiting: WaitingReads;
-  /** Absent below feature level 6. */
-  readonly #ahead: { readonly pages: PagesAhead; readonly shares: SharesAhead } | undefined;
+  readonly #ahead: { readonly pages: PagesAhead; readonly shares: SharesAhead };
   #isTicking = false;
   #hasExecuted = false;
 
   constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[], unanimous?: UnanimousReads) {
     this.unanimous = unanimous;
     this.#options = options;
-    const served = rulesOf(options.parameters).applications ? sources : [];
-    this.#sources = new Map(served.map((source) => [source.topic, source]));
+    this.#sources = new Map(sources.map((source) => [source.topic, source]));
     const signed = new Map([...this.#sources].filter(([, source]) => source.isUncertified !== true));
     const shares = new OwnShares(options.jobs);
     const signing = { ...options, sources: signed };
     this.#collector = new ReadCollector(options, shares);
     this.#signer = new ReadSigner(signing, shares);
-    this.#ahead = rulesOf(options.parameters).followedReads
-      ? { pages: new PagesAhead(options, this.#collector), shares: new SharesAhead(signing, this.#signer) }
-      : undefined;
-    this.#waiting = new WaitingReads(this.#collector, options.hash, this.#ahead?.pages, {
+    this.#ahead = {
+      pages: new PagesAhead(options, this.#collector),
+      shares: new SharesAhead(signing, this.#signer),
+    };
+    this.#waiting = new WaitingReads(this.#collector, options.hash, this.#ahead.pages, {
       callerOf: options.callerOf,
       allows: (read, source) => this.#allows(read, source),
       denialOf: (read) => this.#denialOf(read),
@@ -114,7 +110,7 @@ export class CertifiedReads {
   receive(from: ReplicaId, message: ReadAsk | ReadFollow | ReadShare): void {
     if (message instanceof ReadShare) return this.#collector.onShare(from, message);
     if (message instanceof ReadAsk) this.#signer.onAsk(from, message);
-    else this.#ahead?.shares.onFollow(from, message);
+    else this.#ahead.shares.onFollow(from, message);
     this.#setTimerIfBusy();
   }
 
@@ -122,8 +118,8 @@ export class CertifiedReads {
   onExecuted(): void {
     this.#hasExecuted = this.#isTicking;
     if (!this.#isTicking) return;
-    this.#ahead?.pages.onExecuted();
-    this.#ahead?.shares.onExecuted();
+    this.#ahead.pages.onExecuted();
+    this.#ahead.shares.onExecuted();
   }
 
   /** Retries the waiting reads and questions, if anything has executed since the last call. */
@@ -138,16 +134,16 @@ export class CertifiedReads {
     this.#isTicking = false;
     this.#signer.tick();
     this.#collector.tick();
-    this.#ahead?.pages.tick();
-    this.#ahead?.shares.tick();
+    this.#ahead.pages.tick();
+    this.#ahead.shares.tick();
     this.#waiting.tick();
     this.#setTimerIfBusy();
   }
 
   #setTimerIfBusy(): void {
     if (this.#isTicking) return;
-    const parts = [this.#waiting, this.#collector, this.#signer, this.#ahead?.pages, this.#ahead?.shares];
-    if (parts.every((part) => part?.isIdle !== false)) return;
+    const parts = [this.#waiting, this.#collector, this.#signer, this.#ahead.pages, this.#ahead.shares];
+    if (parts.every((part) => part.isIdle)) return;
     this.#isTicking = true;
     this.#options.port.setTimer(READ_TIMER, TICK_MICROS);
   }

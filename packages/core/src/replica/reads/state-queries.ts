@@ -2,7 +2,6 @@ import type { Jobs } from "../../effects/jobs.ts";
 import type { Outbox, Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
-import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import { reliesOnRealm } from "../../parameters.ts";
 import { readsWithSlotOf } from "../../service/interface/service.ts";
@@ -53,7 +52,7 @@ export interface ExecutedParts {
   readonly slot: number;
   readonly events: Pick<ExecutionState["events"], "count" | "expired" | "read">;
   readonly schedule: Pick<Schedule, "size" | "following" | "commands"> | null;
-  readonly attachments?: ExecutionState["attachments"];
+  readonly attachments: ExecutionState["attachments"];
   readonly watched?: readonly WatcherCount[];
 }
 
@@ -88,8 +87,6 @@ export class StateQueries {
   readonly results: SharedResults;
   readonly #options: StateQueriesOptions;
   readonly #runner: OperationRunner;
-  /** Without `plainReferences`, a user's query can change the state, so every replica must run the query. */
-  readonly #keepsState: boolean;
   readonly #waiting = new Set<StateQuery>();
   /** No waiting query needs an earlier position; null if no query waits. */
   #earliest: OrderPosition | null = null;
@@ -105,7 +102,6 @@ export class StateQueries {
       users: state.users,
       attachments: state.attachments,
     });
-    this.#keepsState = this.#runner.traits.hasPureQueries;
     this.results = new SharedResults({ ...options, runner: this.#runner });
     this.unanimous = this.#createUnanimous();
     this.live = new LiveFeeds({
@@ -113,12 +109,12 @@ export class StateQueries {
       results: this.results,
       keyAgreement: this.#mayVouch ? options.keyAgreement : undefined,
       readerOf: (key) => (this.admits(key) ? this.#runner.callerOf(key) : null),
-      actsAs: (key, expected) => state.users?.actsAs(key, expected) !== false,
+      actsAs: (key, expected) => state.users.actsAs(key, expected),
       isServing: () => this.isCurrent,
       position: () => this.#latestPosition,
       slots: () => ({ first: this.#lastEntry.seq, last: this.#finishedSlot }),
     });
-    state.users?.listeners.add((key, isOnlyRenewed) => {
+    state.users.listeners.add((key, isOnlyRenewed) => {
       if (!isOnlyRenewed) this.live.onKeyChanged(key);
     });
   }
@@ -130,8 +126,8 @@ export class StateQueries {
   }
 
   #createUnanimous(): UnanimousReads | undefined {
-    const { parameters = {}, state, faults, hash, runId } = this.#options;
-    if (runId === undefined || !rulesOf(parameters).polls) return undefined;
+    const { state, faults, hash, runId } = this.#options;
+    if (runId === undefined) return undefined;
     const vouches = this.#mayVouch && faults.n <= VOUCHING_MEMBERS_MAX;
     const { work, traits } = this.#runner;
     const runner = { work, traits, runBorrowed: this.results.read.bind(this.results) };
@@ -139,14 +135,13 @@ export class StateQueries {
       {
         ...this.#options,
         runId,
-        knowsPaths: rulesOf(parameters).sharedVouches,
         lastEntry: () => (state.epoch.hasEnded ? null : this.#lastEntry),
         hasReached: (position) => this.hasReached(position),
         serves: (caller, { epoch, expected }) =>
           epoch === state.epoch.number &&
           this.hasReached(START) &&
           this.admits(caller) &&
-          state.users?.actsAs(caller, expected) !== false,
+          state.users.actsAs(caller, expected),
         hasLongDebt: (payer) => state.turns.hasLongDebt(payer),
       },
       vouches ? new BundleRunner(runner, state.events, hash, () => this.#isOverdue) : undefined,
@@ -156,8 +151,8 @@ export class StateQueries {
   /** Whether queries of this caller may be opened. All other queries must be ordered. */
   admits(caller: Digest): boolean {
     const { users, executor } = this.#options.state;
-    const refusal = users?.refusalOfKey(caller);
-    return this.#keepsState && (refusal === undefined ? executor.maySubmit(caller) : refusal === null);
+    const refusal = users.refusalOfKey(caller);
+    return refusal === undefined ? executor.maySubmit(caller) : refusal === null;
   }
 
   /**
@@ -192,7 +187,7 @@ export class StateQueries {
     const { attachments, work } = this.#runner;
     if (attachments === undefined || !this.hasReached(START)) return undefined;
     if (!this.admits(key)) return "forbidden";
-    const { caller = key, user } = state.users?.keys.get(key) ?? {};
+    const { caller = key, user } = state.users.keys.get(key) ?? {};
     const time = Math.max(state.time.now, Math.floor(clock?.() ?? 0));
     work.units = 0;
     return attachments.refusalOfDownload(id, {

@@ -142,7 +142,7 @@ export class ExecutionProofs {
     const entry = this.#entryForPeer(from, message);
     if (entry === null) return;
     if (entry.proof === null && entry.execution !== null && entry.execution.root !== message.root)
-      this.comparison?.onOtherRoot(from, message);
+      this.comparison?.onOtherRoot(message);
     const again = !entry.shares.add(from, message.root, message.share);
     // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
     // disconnected or has restarted.
@@ -250,7 +250,7 @@ export class ExecutionProofs {
     const rank = (from - entry.coordinator + n) % n;
     if (entry.proof !== null) return;
     const differs = entry.execution?.root !== proof.root;
-    if (differs) this.comparison?.onOtherRoot(from, proof);
+    if (differs) this.comparison?.onOtherRoot(proof);
     if (rank > Math.max(0, entry.age - 1)) return;
     if (differs) {
       return this.#options.port.report(from, Misbehaviour.WrongResult);

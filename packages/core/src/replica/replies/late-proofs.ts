@@ -33,8 +33,6 @@ export interface LateProofsOptions extends Callers {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly hash: Hash;
-  /** Whether proofs are also made for replies that a client can accept without one. */
-  readonly provesAll: boolean;
   /** Called to send the proof, with their replies, to the clients of the waiting requests. */
   readonly answer: (proof: ExecProof, waiting: readonly Answered[]) => void;
 }
@@ -76,7 +74,7 @@ export class LateProofs {
    * failover most clients are content with the first answer.
    */
   ask(client: Digest, kept: KeptReply, needsProof: boolean): void {
-    if (!needsProof && !(this.#options.provesAll && this.#noteRepeat(client, kept))) return;
+    if (!needsProof && !this.#noteRepeat(client, kept)) return;
     const caller = this.#options.callerOf?.(identityOf(client)) ?? identityOf(client);
     if (!isWithinShare(this.#asked.counted(caller, 1), this.#asked.total + 1, ALL_LATE_PROOFS_MAX)) return;
 

@@ -2,7 +2,6 @@ import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/clients/request.ts";
-import type { ExecProof, ExecSig } from "../../wire/peers/messages.ts";
 import {
   ASKED_ENTRIES_MAX,
   COMPARED_CALLS_MAX,
@@ -30,8 +29,6 @@ export interface ExecutedCalls {
 export interface ResultComparisonOptions {
   readonly faults: FaultModel;
   readonly port: Port;
-  /** Whether the feature level has `ResultsAsk`. Otherwise only shares and proofs show a difference. */
-  readonly mayAsk: boolean;
   /** With proofs, which show a difference, one question in each status period is enough. */
   readonly hasProofs: boolean;
   readonly slotsBefore: number;
@@ -76,7 +73,7 @@ export class ResultComparison {
   }
 
   onExecuted({ seq, entry }: EntryPlace, root: Digest | null): void {
-    const { lastCalls, mayAsk, hasProofs } = this.#options;
+    const { lastCalls, hasProofs } = this.#options;
     const calls = lastCalls();
     if (calls === null) return;
 
@@ -85,7 +82,7 @@ export class ResultComparison {
     this.#kept.set(key, own);
     this.#keptCalls += own.checksums.length;
     this.#open.set(key, { own, requests: calls.requests, objections: null });
-    if (mayAsk && !hasProofs && root !== null) this.#askSoon();
+    if (!hasProofs && root !== null) this.#askSoon();
   }
 
   /** Called when `COMPARISON_TIMER` expires. */
@@ -111,9 +108,7 @@ export class ResultComparison {
   }
 
   onAsk(from: ReplicaId, { entries }: ResultsAsk): void {
-    const { port, mayAsk } = this.#options;
-    if (!mayAsk) return;
-
+    const { port } = this.#options;
     const executed = this.#options.executed();
     let last: EntryPlace | null = null;
     for (const asked of entries) {
@@ -142,12 +137,9 @@ export class ResultComparison {
     if (this.#askedUpTo !== null && !this.#open.has(this.#askedUpTo)) this.#ask();
   }
 
-  /** Called with a peer's share or proof for other results. A correct peer sends only the root that it has. */
-  onOtherRoot(from: ReplicaId, message: ExecSig | ExecProof): void {
-    const open = this.#open.get(keyOf(message));
-    if (open === undefined) return;
-
-    if (!this.#options.mayAsk) return this.#object(from, open, { root: shortened(message.root), call: -1 });
+  /** Called with a peer's share or proof for other results. */
+  onOtherRoot(place: EntryPlace): void {
+    if (!this.#open.has(keyOf(place))) return;
     // Peers that have not executed the entry yet need a second question.
     this.#askSoon();
     if (this.#hasAskedEarly) return;
@@ -162,7 +154,6 @@ export class ResultComparison {
   }
 
   #ask(): void {
-    if (!this.#options.mayAsk) return;
     const entries: EntryChecksums[] = [];
     this.#askedUpTo = null;
     for (const [key, { own }] of this.#open) {

@@ -40,8 +40,8 @@ interface Parts {
 
 /** Null if the driver cannot start from an old copy of its data. The check uses the driver's own outbox. */
 export function createMemoryCheck(options: ReplicaOptions): MemoryCheck | null {
-  const { self, faults, parameters, outbox, memory: origin } = options;
-  return origin === undefined ? null : new MemoryCheck({ self, faults, parameters, outbox, origin });
+  const { self, faults, outbox, memory: origin } = options;
+  return origin === undefined ? null : new MemoryCheck({ self, faults, outbox, origin });
 }
 
 /** The state takes all of `ExecutionStateOptions` from the driver, except for the hooks. */
@@ -92,7 +92,7 @@ export function createCheckpointer(
   { silence, orderer, history, proofs, nodes, installed }: CheckpointerParts,
 ): Checkpointer {
   const { self, faults, hash, parameters, outbox, port, jobs, transit } = context;
-  const { clients, epoch, service, direct, quota, traits, rules } = state;
+  const { clients, epoch, service, direct, quota, traits } = state;
   return new Checkpointer({
     self,
     faults,
@@ -107,7 +107,6 @@ export function createCheckpointer(
     direct,
     quota,
     traits,
-    rules,
     history,
     unheard: silence.unheard,
     nodes: nodes ?? new MemoryNodes(),
@@ -261,12 +260,12 @@ export function createQueries(
 }
 
 export function createReads(
-  { self, faults, hash, parameters, port, jobs, links, clientPolicy, callerOf, readCounts }: ReplicaContext,
+  { self, faults, hash, port, jobs, links, clientPolicy, callerOf, readCounts }: ReplicaContext,
   { users, sources }: ExecutionState,
   { queries: { live, unanimous } }: Pick<Parts, "queries">,
 ): CertifiedReads {
   return new CertifiedReads(
-    { self, faults, hash, parameters, port, jobs, links, clientPolicy, callerOf, readCounts, users, live },
+    { self, faults, hash, port, jobs, links, clientPolicy, callerOf, readCounts, users, live },
     sources,
     unanimous,
   );

@@ -1,4 +1,3 @@
-import { rulesOf } from "../../kernel/rules.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import type { Responder } from "../intake/responder.ts";
@@ -20,7 +19,6 @@ export function createProofs(
   const relay: ExecutionProofsOptions["relay"] = (proof, waiting) => responder().onProven(proof, waiting);
   const executed = (): number => slotsBefore + orderer.executed;
   const hasProofs = context.replies === "proven";
-  const { comparedResults: mayAsk, repeatedProofs: provesAll } = rulesOf(parameters);
   return new ExecutionProofs({
     self,
     faults,
@@ -30,8 +28,7 @@ export function createProofs(
     entriesMax: entriesMaxOf(ordering, faults.n, parameters),
     executed,
     comparison:
-      lastCalls &&
-      new ResultComparison({ faults, port, mayAsk, hasProofs, slotsBefore, executed, lastCalls }),
+      lastCalls && new ResultComparison({ faults, port, hasProofs, slotsBefore, executed, lastCalls }),
     proven: (proof, answered) => {
       observer?.onProven(proof.seq, proof.entry);
       // Figure 6 of the DQBFT paper: each client gets one reply, with its results and the proof.
@@ -40,6 +37,6 @@ export function createProofs(
     },
     relay,
     ownWait: orderer.proofWait,
-    late: hasProofs ? new LateProofs({ ...context, provesAll, answer: relay }) : undefined,
+    late: hasProofs ? new LateProofs({ ...context, answer: relay }) : undefined,
   });
 }

@@ -44,17 +44,15 @@ export interface ReplicaStatus {
    */
   readonly admittedWith: Configuration | null;
   readonly time: TimeStatus;
-  /** Absent before version 0.5.0. */
+  /** Absent at a machine that only fetches the state, as are `quota` and `issuers`. */
   readonly idempotency?: KeyUsage;
   /**
    * The collections whose conversions or indexes are unfinished; undefined for a service without collections.
    */
   readonly conversions?: readonly CollectionProgress[] | undefined;
-  /** Undefined below feature level 5. */
   readonly quota?: QuotaStatus | undefined;
   /** Whether an unfinished import has closed the store. */
   readonly importing?: boolean;
-  /** Undefined below feature level 7. */
   readonly issuers?: readonly IssuerUsage[] | undefined;
   readonly epoch: EpochStatus;
   readonly instances: readonly InstanceStatus[];
@@ -94,9 +92,9 @@ export function statusOfState(
     idempotency: state.keys.usage,
     configuration: executed,
     admittedWith: Number.isFinite(ownSince) ? ownSince : null,
-    quota: state.quota?.status,
-    importing: state.quota !== undefined && state.traits.isImporting?.() === true,
-    issuers: state.users && issuerUsageOf(state.users),
+    quota: state.quota.status,
+    importing: state.traits.isImporting?.() === true,
+    issuers: issuerUsageOf(state.users),
     conversions: state.background()?.progress(),
   };
 }

@@ -78,10 +78,10 @@ export interface ReadRevisions {
  */
 export interface ServiceTraits {
   /**
-   * The time that the service reads and schedules by. Steps of the clocks do not change the `elapsed` time,
-   * and the `lease` time also leaves out outages.
+   * The time that the service reads and schedules by. The `lease` time leaves out steps of the clocks, and
+   * outages.
    */
-  readonly clock: "agreed" | "elapsed" | "lease";
+  readonly clock: "agreed" | "lease";
   /** A number that calls of the same function share. It decides no result, only which batches get a time. */
   readonly kindOf: (call: Uint8Array) => number;
   /** Is given the requests that execute next, if their keys are known beforehand. It decides no result. */
@@ -92,11 +92,7 @@ export interface ServiceTraits {
   readonly suitsOldLibrary?: ((eventKey: Uint8Array) => boolean) | undefined;
   /** Replaces the usual limit on one client's scheduled commands. */
   readonly scheduledMax?: number | undefined;
-  /** Whether no query can change the state. Otherwise every replica must run each query. */
-  readonly hasPureQueries: boolean;
   readonly revisions?: ReadRevisions | undefined;
-  /** Whether the service can need rounds for conversions or to free its history. */
-  readonly hasBackgroundWork: boolean;
   readonly steps?: CommandSteps | undefined;
   /** Whether an entry is users' data. The quota refuses no growth of others, which a deletion or a read may cause. */
   isData(key: Uint8Array): boolean;

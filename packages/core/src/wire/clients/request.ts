@@ -1,19 +1,11 @@
 import { DIGEST_BYTES, type Digest } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
-import { type Level, rulesOf } from "../../kernel/rules.ts";
 import type { Authenticity } from "../check.ts";
 import { LIMITS } from "../limits.ts";
 import { DecodeError, Reader } from "../reader.ts";
 import type { Hash } from "../value.ts";
 import { Writer } from "../writer.ts";
-import {
-  type ClientId,
-  clientIdOf,
-  hasSession,
-  isUserSession,
-  SESSION_BYTES,
-  sessionOf,
-} from "./client-id.ts";
+import { type ClientId, clientIdOf, isUserSession, SESSION_BYTES, sessionOf } from "./client-id.ts";
 import { mayBeControl } from "./control-operations.ts";
 import {
   EXPECTED_CALLER_BYTES,
@@ -44,10 +36,7 @@ export const REQUEST_OVERHEAD_BYTES: number = SESSION_HEADER_BYTES + SIGNATURE_B
  * the operations.
  */
 export const BUNDLE_BYTES_MAX: number = LIMITS.requestBytesMax + SESSION_HEADER_BYTES - HEADER_BYTES;
-/**
- * The maximum size of any request. Only a request with a session, which needs feature level 5, can have one
- * large operation.
- */
+/** The maximum size of any request. Only a request with a session can have one large operation. */
 export const REQUEST_BYTES_MAX: number =
   REQUEST_OVERHEAD_BYTES + 4 + LIMITS.largeBytesMax + EXPECTED_CALLER_BYTES;
 /**
@@ -270,10 +259,7 @@ function predecessorOf(timestamp: number, distance: number): number {
   return timestamp - distance;
 }
 
-/**
- * Replicas of every version must agree on whether a request without a session is well-formed, so its limits
- * never change.
- */
+/** Stored batches have requests without a session, so the limits of those never change. */
 function checkSize(bytes: number, client: ClientId, count: number, expected?: ExpectedCaller): void {
   const [sole, bundle] =
     client.length === DIGEST_BYTES
@@ -281,23 +267,4 @@ function checkSize(bytes: number, client: ClientId, count: number, expected?: Ex
       : [REQUEST_BYTES_MAX, BUNDLE_BYTES_MAX];
   const limit = count === 1 ? sole : bundle + (expected === undefined ? 0 : EXPECTED_CALLER_BYTES);
   if (bytes > limit) throw new DecodeError(`a request above its limit of ${limit}`);
-}
-
-/**
- * Whether all replicas of an epoch at this level can decode the request. Earlier versions know no
- * predecessors, sessions, budgets or expected callers.
- */
-export function isSupported(
-  { client, identity, predecessor, budget, expected }: Request,
-  level: Level,
-): boolean {
-  const rules = rulesOf(level);
-  if (expected !== undefined) return rules.expectedCallers;
-  if (budget !== undefined) return rules.resultBudgets;
-  return (predecessor === 0 || rules.predecessors) && (client === identity || rules.clientSessions);
-}
-
-/** As {@link isSupported}, for a client's request for another coordinator. */
-export function isSupportedMove(client: ClientId, level: Level): boolean {
-  return !hasSession(client) || rulesOf(level).clientSessions;
 }

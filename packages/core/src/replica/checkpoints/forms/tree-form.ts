@@ -48,11 +48,6 @@ const SEALED_PER_CHANGED = 2;
 const ENTRIES_PER_SLICE = 256;
 
 const KEY = new Scratch(512);
-/**
- * The maximum size of a service's key and value below feature level 5. A larger entry fails its command, so
- * the limit decides results.
- */
-const EARLIER_ENTRY_BYTES_MAX = 524_278;
 
 /**
  * The state as a tree of small pages. The cost of hashing, saving and transferring a checkpoint is
@@ -78,17 +73,12 @@ export class TreeForm implements StateForm {
   #changedAtSlice = 0;
 
   /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
-  constructor(
-    nodes: HotNodes,
-    { clients, epoch, service, direct = [], quota, rules }: StateParts,
-    isNext = false,
-  ) {
+  constructor(nodes: HotNodes, { clients, epoch, service, direct = [], quota }: StateParts, isNext = false) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
     this.#directParts = quota === undefined ? direct : [...direct, quota];
     this.#service = service;
-    const entryBytesMax = rules?.largeValues ? undefined : EARLIER_ENTRY_BYTES_MAX;
-    this.#serviceEntries = new PartEntries(this.#tree, Part.Map, entryBytesMax);
+    this.#serviceEntries = new PartEntries(this.#tree, Part.Map);
     quota?.attach(this.#tree, this.#serviceEntries);
     const parts: CopiedPart[] = [
       new ClientPart(clients, this.#tree),
@@ -309,11 +299,9 @@ export class PartEntries implements Entries {
   onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null = null;
   readonly #tree: StateTree;
   readonly #part: Part;
-  readonly #entryBytesMax: number;
 
-  constructor(tree: StateTree, part: Part, entryBytesMax: number = Number.POSITIVE_INFINITY) {
+  constructor(tree: StateTree, part: Part) {
     this.#tree = tree;
-    this.#entryBytesMax = entryBytesMax;
     this.#part = part;
     this.tree = tree.viewOf(part);
     this.ordered = part === Part.Map ? tree.ordered : undefined;
@@ -328,7 +316,6 @@ export class PartEntries implements Entries {
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
-    if (key.length + value.length > this.#entryBytesMax) invariant(false, "an entry must fit into a page");
     this.onWrite?.(key, value);
     return this.#tree.put(this.#keyOf(key), value);
   }

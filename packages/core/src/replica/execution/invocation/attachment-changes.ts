@@ -7,28 +7,25 @@ import type { AttachmentTable } from "../../state/attachments/attachment-table.t
 
 const NOT_AVAILABLE = {
   announced: "is not yet on enough replicas: wait for the end of its upload",
-  taken: "has been taken by a command already: upload the bytes again",
+  taken:
+    "has been taken by a command already: upload the bytes again. A command that is to erase it must declare it as attachment({ taken: true })",
   erased: "has been erased",
   expired: "has expired, because no command took it in time: upload the bytes again",
 } as const;
-const ADVICE_IF_TAKEN = ". A command that is to erase it must declare it as attachment({ taken: true })";
 
 /** The attachments that the running command takes and erases. The table changes only if the command returns. */
 export class AttachmentChanges {
   readonly #table: AttachmentTable;
-  readonly #adviceIfTaken: string;
   readonly #changes = new Map<string, readonly [AttachmentRecord, "taken" | "erased"]>();
 
-  constructor(table: AttachmentTable, hasTakenReferences: boolean) {
+  constructor(table: AttachmentTable) {
     this.#table = table;
-    this.#adviceIfTaken = hasTakenReferences ? ADVICE_IF_TAKEN : "";
   }
 
   /** Implements `Invocation.takeAttachment`. */
   take({ attachment, size, type }: Attachment, caller: Digest): string | null {
     const record = this.#table.get(toDigest(fromHex(attachment)));
     if (record === undefined || record.uploader !== caller) return "was not uploaded by this caller";
-    if (record.state === "taken") return NOT_AVAILABLE.taken + this.#adviceIfTaken;
     if (record.state !== "available") return NOT_AVAILABLE[record.state];
     if (this.#changes.has(attachment)) return "occurs twice in the argument";
     if (record.size !== size || record.type !== type)

@@ -57,12 +57,10 @@ export interface InvocationOptions {
   /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
-  /** Absent below feature level 5. */
+  /** Absent outside a replica, where nothing limits the state. */
   readonly quota?: StateQuota | undefined;
-  /** Absent below feature level 8. */
   readonly attachments?: AttachmentTable | undefined;
-  /** Feature level 1 if absent. */
-  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections" | "storageLevel">;
+  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
 }
 
 /** The organisation of a user, or the name under which a key is listed. */

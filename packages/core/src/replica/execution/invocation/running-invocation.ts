@@ -1,6 +1,6 @@
 import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
-import { rulesOf } from "../../../kernel/rules.ts";
-import { checkReaders, NO_READERS, textsOfReader } from "../../../service/interface/event-readers.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { checkReaders, textsOfReader } from "../../../service/interface/event-readers.ts";
 import { lastingDataOf } from "../../../service/interface/final-event.ts";
 import {
   type Invocation,
@@ -139,8 +139,8 @@ export class RunningInvocation implements Invocation {
   /** Allows events and scheduled commands until {@link endCommand}. */
   beginCommand(): void {
     this.#isInCommand = true;
-    const { quota, parameters } = this.#around.replica;
-    if (quota?.isActive === true) quota.begin(this.isScheduled && rulesOf(parameters).deadlines);
+    const { quota } = this.#around.replica;
+    if (quota?.isActive === true) quota.begin(this.isScheduled);
   }
 
   /**
@@ -216,9 +216,7 @@ export class RunningInvocation implements Invocation {
     let bytes = this.#eventBytes + type.length + key.length + data.length;
     let readers: ServiceEvent["readers"];
     if (named !== undefined) {
-      const { eventReaders, eventRoles } = rulesOf(this.#around.settings.parameters);
-      if (!eventReaders) throw new Error(NO_READERS);
-      readers = checkReaders(named, eventRoles);
+      readers = checkReaders(named, true);
       // The log stores each text after its length.
       for (const text of readers.flatMap(textsOfReader)) bytes += 4 + encodeUtf8(text).length;
     }
@@ -230,7 +228,7 @@ export class RunningInvocation implements Invocation {
     this.#events.push({ type, key: new Uint8Array(key), data: lastingDataOf(event), readers });
   }
 
-  schedule(at: number, command: Uint8Array): number | undefined {
+  schedule(at: number, command: Uint8Array): number {
     const { scheduledBytesMax } = INVOCATION_LIMITS;
     if (!this.#isInCommand) throw new Error("only a command can schedule commands, and a query cannot");
     if (!Number.isFinite(at) || at > COUNTER_MAX)
@@ -240,13 +238,11 @@ export class RunningInvocation implements Invocation {
     if (!(command instanceof Uint8Array) || command.length > scheduledBytesMax)
       throw new Error(`a scheduled command can have at most ${scheduledBytesMax} bytes`);
     this.work.units += WORK.event + command.length / WORK.storedBytesPerUnit;
-    const number = this.#changesOfSchedule().add(Math.ceil(at), new Uint8Array(command));
-    return this.#canCancel ? number : undefined;
+    return this.#changesOfSchedule().add(Math.ceil(at), new Uint8Array(command));
   }
 
   cancel(number: number): boolean {
     if (!this.#isInCommand) throw new Error("only a command can cancel commands, and a query cannot");
-    if (!this.#canCancel) throw new Error("cancel needs a cluster of feature level 4: run destiny upgrade");
     return this.#changesOfSchedule().cancel(number);
   }
 
@@ -264,22 +260,13 @@ export class RunningInvocation implements Invocation {
     const { attachments } = this.#around.replica;
     if (!this.#isInCommand)
       throw new Error("only a command can take or erase attachments, and a query cannot");
-    if (attachments === undefined)
-      throw new Error("attachments need a cluster of feature level 8: run destiny upgrade");
     this.work.units += WORK.attachment;
-    this.#attachmentChanges ??= new AttachmentChanges(
-      attachments,
-      rulesOf(this.#around.settings.parameters).takenReferences,
-    );
+    this.#attachmentChanges ??= new AttachmentChanges(present(attachments, "a table of attachments"));
     return this.#attachmentChanges;
   }
 
   get #quotaOfCommand(): InvocationOptions["quota"] {
     return this.#isInCommand ? this.#around.replica.quota : undefined;
-  }
-
-  get #canCancel(): boolean {
-    return rulesOf(this.#around.settings.parameters).cancellation;
   }
 
   #changesOfSchedule(): ScheduleChanges {

@@ -8,7 +8,7 @@ import type { UnfinishedCommand } from "./unfinished-command.ts";
 
 export interface AgreedTimeOptions extends Callers {
   readonly faults: FaultModel;
-  readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance" | "featureLevel">;
+  readonly parameters: Pick<Parameters, "pipeline" | "clockTolerance">;
   readonly hash: Hash;
   /** The public host key of each replica, indexed by replica id. Empty in a cluster without agreed time. */
   readonly hostKeys: readonly Digest[];

@@ -1,5 +1,4 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
-import { rulesOf } from "../../../kernel/rules.ts";
 import { CLOCK_TOLERANCE } from "../../../parameters.ts";
 import type { PendingCommands } from "../../../service/interface/pending-commands.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
@@ -58,10 +57,7 @@ export class AgreedTime implements DirectPart {
   /** Whether the service reads the elapsed time, and readings may name one. */
   readonly hasElapsedTime: boolean;
   readonly #options: AgreedTimeOptions;
-  /**
-   * This part's entries in the state tree; null until the state is a tree, and in a cluster without host
-   * keys.
-   */
+  /** This part's entries in the state tree; null before {@link open}, and in a cluster without host keys. */
   #entries: Entries | null = null;
   #deferred: DeferredRequests;
   #now = 0;
@@ -94,19 +90,14 @@ export class AgreedTime implements DirectPart {
     this.toleranceMillis = (options.parameters.clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.elapsed = new ElapsedTime(this.toleranceMillis);
     this.readers = new TimeReaders(options.traits.kindOf);
-    this.hasElapsedTime = options.traits.clock !== "agreed";
-    this.leaseTime = options.traits.clock === "lease" ? new LeaseTime(this.toleranceMillis) : undefined;
+    this.hasElapsedTime = options.traits.clock === "lease";
+    this.leaseTime = this.hasElapsedTime ? new LeaseTime(this.toleranceMillis) : undefined;
     this.#deferred = this.#noDeferredRequests();
   }
 
-  /** Whether the cluster has an agreed time: false without host keys, and while the state is not a tree. */
+  /** Whether the cluster has an agreed time, which needs host keys. */
   get isAvailable(): boolean {
     return this.#entries !== null;
-  }
-
-  /** Whether batches can carry readings. */
-  get comesWithBatches(): boolean {
-    return this.isAvailable && rulesOf(this.#options.parameters).batchTime;
   }
 
   get batchRule(): BatchRule {
@@ -117,7 +108,7 @@ export class AgreedTime implements DirectPart {
 
   /** The service's time at the end of the last round. */
   get roundServiceTime(): number {
-    return this.comesWithBatches ? this.#roundServiceTime : this.serviceTime;
+    return this.#roundServiceTime;
   }
 
   /** The agreed time in milliseconds since 1970; 0 until there is one. */
@@ -127,7 +118,7 @@ export class AgreedTime implements DirectPart {
 
   /** The time that the service reads, and by which its commands are scheduled. */
   get serviceTime(): number {
-    return this.hasElapsedTime ? (this.leaseTime ?? this.elapsed).now : this.#now;
+    return this.leaseTime?.now ?? this.#now;
   }
 
   /**
@@ -189,7 +180,6 @@ export class AgreedTime implements DirectPart {
   isReading(request: Request): boolean {
     const reading = readingOf(request);
     if (reading === null || (reading.elapsed !== undefined && !this.hasElapsedTime)) return false;
-    if (reading.held !== undefined && !rulesOf(this.#options.parameters).attachments) return false;
     return this.isAvailable && this.#options.hostKeys.includes(request.client);
   }
 
@@ -206,9 +196,9 @@ export class AgreedTime implements DirectPart {
    * round at once.
    */
   millisUntil(due: number, { clock, offset }: CountedReading): number {
-    if (!this.hasElapsedTime) return due - clock;
+    if (this.leaseTime === undefined) return due - clock;
     const elapsed = clock - offset;
-    return this.elapsed.isSetBack(elapsed) ? 0 : due + (this.leaseTime?.pausedMillis ?? 0) - elapsed;
+    return this.elapsed.isSetBack(elapsed) ? 0 : due + this.leaseTime.pausedMillis - elapsed;
   }
 
   /** Executes an authentic request for which {@link isReading} holds. */
@@ -227,10 +217,10 @@ export class AgreedTime implements DirectPart {
 
   /** Applies the clock of a batch. Returns false if a round must first account for a step or an outage. */
   advanceByBatch(clock: number): boolean {
-    if (this.hasElapsedTime) {
+    if (this.leaseTime !== undefined) {
       const elapsed = withinRange(clock - this.elapsed.offset);
       if (this.elapsed.isSetBack(elapsed)) return false;
-      if (this.leaseTime?.advanceByBatch(elapsed, this.commands.dueTime) === false) return false;
+      if (!this.leaseTime.advanceByBatch(elapsed, this.commands.dueTime)) return false;
       this.elapsed.follow(clock);
     }
     this.#now = Math.max(this.#now, clock);
@@ -245,8 +235,7 @@ export class AgreedTime implements DirectPart {
    */
   defer(request: Request, results: readonly Uint8Array[], needsTime: boolean, hadTime = false): void {
     // A client can empty the deferred requests at will, by exceeding its limit. If every restart were allowed, no round would end.
-    const mayRestart = !(this.#isRoundRestarted && rulesOf(this.#options.parameters).protectedRounds);
-    if (this.#deferred.size === 0 && mayRestart) {
+    if (this.#deferred.size === 0 && !this.#isRoundRestarted) {
       // A new round begins, because readings taken for a scheduled command may be older than this request.
       this.#beginRound();
       this.#isRoundNew = true;
@@ -365,7 +354,7 @@ export class AgreedTime implements DirectPart {
       roundServiceTime,
       workInBatches,
     };
-    writeRecord(this.#entries, encodeTime(counters, this.#parts, rulesOf(this.#options.parameters)));
+    writeRecord(this.#entries, encodeTime(counters, this.#parts));
   }
 
   get #parts(): TimeParts {
@@ -376,12 +365,7 @@ export class AgreedTime implements DirectPart {
 
   #noDeferredRequests(): DeferredRequests {
     const { hash, parameters } = this.#options;
-    return new DeferredRequests(
-      hash,
-      parameters.pipeline,
-      rulesOf(parameters).clientShares,
-      this.#options.callerOf,
-    );
+    return new DeferredRequests(hash, parameters.pipeline, this.#options.callerOf);
   }
 
   #beginRound(): void {

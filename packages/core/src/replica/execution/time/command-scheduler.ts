@@ -1,6 +1,5 @@
 import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { rulesOf } from "../../../kernel/rules.ts";
 import { kindOfNamedCall } from "../../../service/interface/call-kind.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
@@ -23,7 +22,7 @@ interface SchedulerTime {
 export class CommandScheduler implements ScheduleSink {
   /** The commands that have not run; null while the cluster has no agreed time. */
   pending: Schedule | null = null;
-  /** Present from feature level 8, if calls wait for due commands. */
+  /** Present if calls wait for due commands. */
   budgets: QueueBudgets | undefined;
   /** `AgreedTime` saves and loads this number with its own state. */
   lastNumber = 0;
@@ -39,7 +38,7 @@ export class CommandScheduler implements ScheduleSink {
     this.#options = options;
     this.#time = time;
     // The store schedules only checks of leases, which may end late.
-    this.#keepsDeadlines = rulesOf(options.parameters).deadlines && options.traits.clock === "agreed";
+    this.#keepsDeadlines = options.traits.clock === "agreed";
   }
 
   get hasDeadline(): boolean {
@@ -159,10 +158,8 @@ export class CommandScheduler implements ScheduleSink {
   }
 
   open(entries: Entries): void {
-    const { parameters, traits } = this.#options;
-    const { clientShares, scheduledBudgets } = rulesOf(parameters);
-    const kindOf = scheduledBudgets && this.#keepsDeadlines ? kindOfNamedCall : undefined;
-    this.pending = new Schedule(entries, clientShares, traits.scheduledMax, kindOf);
+    const kindOf = this.#keepsDeadlines ? kindOfNamedCall : undefined;
+    this.pending = new Schedule(entries, this.#options.traits.scheduledMax, kindOf);
     this.budgets = kindOf && new QueueBudgets(this.pending.order);
   }
 }

@@ -46,7 +46,6 @@ const NO_REQUESTS: readonly Deferred[] = [];
 export class DeferredRequests {
   readonly #hash: Hash;
   readonly #perClientMax: number;
-  readonly #hasShares: boolean;
   readonly #requests = new Set<Deferred>();
   readonly #byClient = new Map<Digest, Deferred[]>();
   readonly #byCaller = new SetMap<Digest, Deferred>();
@@ -55,11 +54,10 @@ export class DeferredRequests {
   readonly #callerOf: CallerOf;
 
   /** A key's caller must not change while the key has deferred requests. */
-  constructor(hash: Hash, perClientMax: number, hasShares: boolean, callerOf: CallerOf = (key) => key) {
+  constructor(hash: Hash, perClientMax: number, callerOf: CallerOf = (key) => key) {
     this.#callerOf = callerOf;
     this.#hash = hash;
     this.#perClientMax = perClientMax;
-    this.#hasShares = hasShares;
   }
 
   get size(): number {
@@ -95,9 +93,8 @@ export class DeferredRequests {
   }
 
   /** The oldest request that is of none of these callers. */
-  oldestExcept(callers: ReadonlySet<Digest> | undefined): Deferred | undefined {
-    for (const each of this.#requests)
-      if (callers?.has(this.#callerOf(each.request.identity)) !== true) return each;
+  oldestExcept(callers: ReadonlySet<Digest>): Deferred | undefined {
+    for (const each of this.#requests) if (!callers.has(this.#callerOf(each.request.identity))) return each;
     return undefined;
   }
 
@@ -190,7 +187,7 @@ export class DeferredRequests {
 
   #hasRoomFor(identity: Digest, added: number): boolean {
     const own = this.#bytes.counted(this.#callerOf(identity), added);
-    return fits({ own, total: this.#bytes.total + added }, TIME_LIMITS.deferredBytesMax, this.#hasShares);
+    return fits({ own, total: this.#bytes.total + added }, TIME_LIMITS.deferredBytesMax);
   }
 
   #insert(deferred: Deferred): void {

@@ -14,7 +14,7 @@ const DELAY_MILLIS_MAX = 2_000;
 const GRACE_MILLIS_MAX = 10_000;
 
 /**
- * The replicated time by which leases expire from feature level 5: the elapsed time without outages
+ * The replicated time by which leases expire: the elapsed time without outages
  * (docs/adr/etcd.md). While leases exist, rounds take place at intervals, and a late round shows an outage.
  * `due` is the time of the first scheduled check, or infinite.
  */
@@ -103,8 +103,8 @@ export class LeaseTime {
   }
 
   /**
-   * A record of a lower feature level has ended. That level had no rounds at intervals, so the first round is
-   * never late.
+   * A record from before feature level 5 ends here. It had no rounds at intervals, so the first round is never
+   * late.
    */
   read(input: Reader, elapsed: number): void {
     [this.#now, this.#pausedMillis, this.#allowedMillis] =

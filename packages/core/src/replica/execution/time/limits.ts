@@ -26,11 +26,7 @@ export interface Usage {
   readonly total: number;
 }
 
-/**
- * Whether the usage is within a limit for one client. Without shares, below feature level 4, the limit also
- * applies to all clients together. With shares the cluster has twice that room, so whatever fits without
- * shares also fits with them.
- */
-export function fits({ own, total }: Usage, limit: number, hasShares: boolean): boolean {
-  return hasShares ? isWithinShare(own, total, 2 * limit) : total <= limit;
+/** Whether the usage is within a limit for one client. All clients together have twice that room. */
+export function fits({ own, total }: Usage, limit: number): boolean {
+  return isWithinShare(own, total, 2 * limit);
 }

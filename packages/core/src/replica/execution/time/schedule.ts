@@ -23,7 +23,6 @@ export class Schedule implements PendingCommands {
   readonly order: ScheduleOrder = new ScheduleOrder();
   readonly #entries: Entries;
   readonly #kindOf: ((command: Uint8Array) => number) | undefined;
-  readonly #hasShares: boolean;
   readonly #countMax: number;
   readonly #counts = new Holdings();
   readonly #bytes = new Holdings();
@@ -31,14 +30,12 @@ export class Schedule implements PendingCommands {
   /** Without `kindOf`, all commands are in one queue. */
   constructor(
     entries: Entries,
-    hasShares: boolean,
     countMax: number = TIME_LIMITS.scheduledMax,
     kindOf?: (command: Uint8Array) => number,
   ) {
     this.#kindOf = kindOf;
     this.#countMax = countMax;
     this.#entries = entries;
-    this.#hasShares = hasShares;
     for (const { key, value } of entries.entries()) {
       if (key[0] !== SCHEDULED) continue;
       const input = new Reader(key.subarray(1));
@@ -75,16 +72,11 @@ export class Schedule implements PendingCommands {
     const needsCount = count > (replacedBytes === undefined ? 0 : 1);
     const needsBytes = bytes > (replacedBytes ?? 0);
     const counted = { own: this.#counts.counted(caller, count), total: this.size + count };
-    if (needsCount && !fits(counted, this.#countMax, this.#hasShares)) {
-      return this.#hasShares
-        ? shareRefusal(caller, `${this.#counts.ofAccount(caller)}`)
-        : `at most ${this.#countMax} commands can be scheduled at a time`;
-    }
+    if (needsCount && !fits(counted, this.#countMax))
+      return shareRefusal(caller, `${this.#counts.ofAccount(caller)}`);
     const sized = { own: this.#bytes.counted(caller, bytes), total: this.#bytes.total + bytes };
-    if (!needsBytes || fits(sized, scheduledBytesMax, this.#hasShares)) return null;
-    return this.#hasShares
-      ? shareRefusal(caller, `${this.#bytes.ofAccount(caller)} bytes`)
-      : `all scheduled commands together can have at most ${scheduledBytesMax} bytes`;
+    if (!needsBytes || fits(sized, scheduledBytesMax)) return null;
+    return shareRefusal(caller, `${this.#bytes.ofAccount(caller)} bytes`);
   }
 
   add(scheduled: ScheduledCommand, number: number): void {

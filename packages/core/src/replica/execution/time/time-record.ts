@@ -1,5 +1,4 @@
 import type { ReplicaId } from "../../../kernel/ids.ts";
-import type { Rules } from "../../../kernel/rules.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { CountedReading } from "./agreement.ts";
@@ -29,23 +28,19 @@ export interface TimeParts {
   readonly budgets: QueueBudgets | undefined;
 }
 
-export function encodeTime(counters: TimeCounters, parts: TimeParts, rules: Rules): Uint8Array {
+export function encodeTime(counters: TimeCounters, parts: TimeParts): Uint8Array {
   const { now, round, agreedRound, lastNumber, isRoundRestarted } = counters;
   const out = new Writer(256).u48(now).u48(round).u48(agreedRound).u48(lastNumber);
   const readings = [...parts.readings].sort(([a], [b]) => a - b);
   writeByReplica(out, new Map(readings.map(([replica, { clock }]) => [replica, clock])));
   writeByReplica(out, parts.timestamps);
   parts.deferred.write(out);
-  if (rules.elapsedTime) {
-    out.u8(Number(isRoundRestarted)).u48(parts.elapsed.now);
-    writeSigned(out, parts.elapsed.offset);
-    for (const [, { offset }] of readings) writeSigned(out, offset);
-  }
+  out.u8(Number(isRoundRestarted)).u48(parts.elapsed.now);
+  writeSigned(out, parts.elapsed.offset);
+  for (const [, { offset }] of readings) writeSigned(out, offset);
   parts.leaseTime?.write(out);
-  if (rules.batchTime) {
-    out.u48(counters.roundServiceTime).u48(counters.workInBatches);
-    out.u48(parts.elapsed.atRoundStart).u48(parts.leaseTime?.ofBatches ?? 0);
-  }
+  out.u48(counters.roundServiceTime).u48(counters.workInBatches);
+  out.u48(parts.elapsed.atRoundStart).u48(parts.leaseTime?.ofBatches ?? 0);
   if (parts.budgets !== undefined) {
     parts.budgets.write(out);
     for (const { firstTime = 0 } of parts.deferred.all()) out.u48(firstTime);

@@ -1,5 +1,4 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import type { Rules } from "../../../kernel/rules.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import { Reader } from "../../../wire/reader.ts";
@@ -33,20 +32,15 @@ export class WorkTurns implements DirectPart {
   /** The work that is left of the running turn; infinite outside turns. */
   #turnLeft = Number.POSITIVE_INFINITY;
   #entries: Entries | null = null;
-  readonly hasEarlyTurns: boolean;
-  readonly #hasLongDebts: boolean;
   /** The identity whose request has run last, and the rounds since a request of another one. */
   #latest: { readonly identity: Digest; rounds: number } | null = null;
 
-  constructor(unfinished: UnfinishedCommand, rules: Rules) {
+  constructor(unfinished: UnfinishedCommand) {
     this.#unfinished = unfinished;
-    this.hasEarlyTurns = rules.earlyTurns;
-    this.#hasLongDebts = rules.longDebts;
   }
 
   /** Whether an identity will soon have to wait unless a round ends. */
   get wantsEarlyRound(): boolean {
-    if (!this.hasEarlyTurns) return false;
     for (const debt of this.#debts.values()) if (debt >= WORK_LIMITS.earlyRoundDebt) return true;
     return false;
   }
@@ -54,7 +48,6 @@ export class WorkTurns implements DirectPart {
   /** Whether turns keep entries busy. Rounds that only repay a long operation have no work. */
   get hasBacklog(): boolean {
     for (const caller of this.waiting) if (!this.#repaying.has(accountOf(caller))) return true;
-    if (!this.hasEarlyTurns) return false;
     for (const [account, debt] of this.#debts)
       if (debt >= WORK_LIMITS.earlyRoundDebt && !this.#repaying.has(account)) return true;
     return false;
@@ -63,7 +56,7 @@ export class WorkTurns implements DirectPart {
   /** Called before a request of the identity begins or continues. */
   onRequest(caller: Digest): void {
     const identity = accountOf(caller);
-    if (this.hasEarlyTurns && this.#latest?.identity !== identity) this.#latest = { identity, rounds: 0 };
+    if (this.#latest?.identity !== identity) this.#latest = { identity, rounds: 0 };
   }
 
   #divisorOf(identity: Digest): number {
@@ -91,7 +84,7 @@ export class WorkTurns implements DirectPart {
 
   /** Whether the caller's account has a debt that only rounds repay. */
   hasLongDebt(caller: Digest): boolean {
-    return this.#hasLongDebts && (this.#debts.get(accountOf(caller)) ?? 0) > WORK_LIMITS.longDebt;
+    return (this.#debts.get(accountOf(caller)) ?? 0) > WORK_LIMITS.longDebt;
   }
 
   /** Counts work for the identity alone. Scheduled commands have their own total limit. */
@@ -99,13 +92,13 @@ export class WorkTurns implements DirectPart {
     const identity = accountOf(caller);
     const debt = (this.#debts.get(identity) ?? 0) + Math.ceil(work);
     this.#debts.set(identity, Math.min(debt, WORK_LIMITS.debtMax));
-    if (this.#hasLongDebts && work > WORK_LIMITS.totalMax) this.#repaying.add(identity);
+    if (work > WORK_LIMITS.totalMax) this.#repaying.add(identity);
     else this.#repaying.delete(identity);
   }
 
   /** Counts the work of a request. */
   charge(identity: Digest, work: number): void {
-    const beyondTurn = this.#hasLongDebts ? Math.max(0, work - WORK_LIMITS.totalMax) : 0;
+    const beyondTurn = Math.max(0, work - WORK_LIMITS.totalMax);
     const units = Math.ceil((work - beyondTurn) / this.#divisorOf(accountOf(identity)) + beyondTurn);
     this.addDebt(identity, units);
     // One long operation must not make the other identities wait for a round.

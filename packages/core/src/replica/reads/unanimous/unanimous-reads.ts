@@ -22,10 +22,7 @@ import { RunBarriers } from "./run-barrier.ts";
 import { VouchCollector, type VouchCollectorOptions } from "./vouch-collector.ts";
 import { type Asked, Voucher } from "./voucher.ts";
 
-interface Options extends PollsOptions, Omit<VouchCollectorOptions, "runner" | "runs"> {
-  /** Whether all members know bundles that take paths. */
-  readonly knowsPaths: boolean;
-}
+interface Options extends PollsOptions, Omit<VouchCollectorOptions, "runner" | "runs"> {}
 type UnanimousMessage = Poll | PollAnswer | VouchAsk | VouchAnswer | VouchAgain;
 
 /** Whether a message is for {@link UnanimousReads}. */
@@ -124,10 +121,9 @@ export class UnanimousReads {
   }
 
   #decode(collector: ReplicaId, caller: Digest, request: Uint8Array): Asked | null {
-    const { hash, knowsPaths } = this.#options;
+    const { hash } = this.#options;
     const bundle = unlessMalformed(() => decodeBundle(request));
-    // A member of an earlier version would blame the collector that passes such a bundle on.
-    if (bundle === null || (bundle.takesPaths && !knowsPaths)) return null;
+    if (bundle === null) return null;
     const payer = this.#options.callerOf?.(caller) ?? caller;
     return { collector, caller, payer, bundle, subject: bundleSubject(caller, request, hash) };
   }

@@ -42,7 +42,7 @@ interface Leftovers {
   readonly count: number;
 }
 
-/** The first byte of a key. The last four occur from feature level 9. */
+/** The first byte of a key. */
 const Kind = {
   Head: 0,
   Record: 1,
@@ -99,7 +99,7 @@ export class AttachmentRecords {
   totals: AttachmentUsage = NO_USAGE;
   /** No attachment that was announced up to this number can still expire. */
   protected settled = 0;
-  /** Undefined until the state is a tree. */
+  /** Undefined before {@link open}. */
   protected entries: Entries | undefined;
 
   constructor(entries?: Entries) {

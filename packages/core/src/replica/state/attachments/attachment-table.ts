@@ -8,7 +8,6 @@ import {
   commitmentOf,
   lockOf,
 } from "../../../wire/attachments.ts";
-import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { type AttachmentRecord, AttachmentRecords, isUpload } from "./attachment-records.ts";
@@ -21,8 +20,6 @@ interface AttachmentTableOptions {
   readonly faults: FaultModel;
   readonly hostKeys: readonly Digest[];
   readonly hash: Hash;
-  /** The rule `ownedUploads`. */
-  readonly hasOwners: boolean;
   /** The id of a caller's organisation, and otherwise the caller. */
   readonly ownerOf: (caller: Digest) => Digest;
   /** The host keys that the pending change of epoch requires, if there is one. */
@@ -38,7 +35,6 @@ export class AttachmentTable extends AttachmentRecords implements DirectPart {
   readonly listeners: Set<(id: Digest) => void> = new Set();
   readonly self: ReplicaId;
   readonly faults: FaultModel;
-  readonly hasOwners: boolean;
   readonly ownerOf: (caller: Digest) => Digest;
   /** Counts the restarts and state transfers that have replaced the entries. */
   openings = 0;
@@ -50,12 +46,7 @@ export class AttachmentTable extends AttachmentRecords implements DirectPart {
     this.#options = options;
     this.self = options.self;
     this.faults = options.faults;
-    this.hasOwners = options.hasOwners;
     this.ownerOf = options.ownerOf;
-  }
-
-  get isOpen(): boolean {
-    return this.entries !== undefined;
   }
 
   /** When {@link expire} has work. Only valid while there are uploads. */
@@ -72,12 +63,9 @@ export class AttachmentTable extends AttachmentRecords implements DirectPart {
 
   /** Why the caller may not begin a further upload; null if it may. */
   excessOf(caller: Digest, size: number): string | null {
-    const ofOwner = this.hasOwners
-      ? this.usageOfOwner(this.ownerOf(caller))
-      : this.usageOf(accountOf(caller));
     const scopes = [
       ["the caller", this.usageOf(caller), 1],
-      ["the organisation", ofOwner, 4],
+      ["the organisation", this.usageOfOwner(this.ownerOf(caller)), 4],
       ["the cluster", this.totals, 64],
     ] as const;
     const { uploadsMax, uploadBytesMax } = ATTACHMENT_LIMITS;
@@ -93,7 +81,7 @@ export class AttachmentTable extends AttachmentRecords implements DirectPart {
     const place = { number: this.changes + 1, expiresAt: now + ATTACHMENT_LIMITS.expiryMillis };
     const record: AttachmentRecord = { ...announcement, ...place, uploader, state: "announced", holders: [] };
     this.put(record);
-    if (this.hasOwners) this.countForOwner(record, this.ownerOf(uploader));
+    this.countForOwner(record, this.ownerOf(uploader));
     return record;
   }
 
@@ -110,7 +98,7 @@ export class AttachmentTable extends AttachmentRecords implements DirectPart {
 
   /** Whether another caller has the lock of this id. */
   isReservedAgainst(id: Digest, caller: Digest): boolean {
-    const held = this.hasOwners ? this.reservationOf(lockOf(id, this.#options.hash)) : undefined;
+    const held = this.reservationOf(lockOf(id, this.#options.hash));
     return held !== undefined && held.caller !== caller;
   }
 
@@ -191,8 +179,8 @@ export class AttachmentTable extends AttachmentRecords implements DirectPart {
 
   protected override put(record: AttachmentRecord, before?: AttachmentRecord): void {
     super.put(record, before);
-    if (this.hasOwners && before !== undefined && !isUpload(record)) this.releaseOwner(before);
-    if (this.hasOwners && record.state === "taken") this.#refundReservations(record.uploader);
+    if (before !== undefined && !isUpload(record)) this.releaseOwner(before);
+    if (record.state === "taken") this.#refundReservations(record.uploader);
     for (const listener of this.listeners) listener(record.id);
   }
 

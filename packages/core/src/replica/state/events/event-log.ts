@@ -1,13 +1,12 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
-import { rulesOf } from "../../../kernel/rules.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
 import { labelOfReader } from "../../../service/interface/event-readers.ts";
 import type { ServiceEvent } from "../../../service/interface/invocation.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import { configuredLimits, hasStorageAccount } from "../retention/retention.ts";
+import { configuredLimits } from "../retention/retention.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
 import { EventRecords } from "./event-records.ts";
@@ -63,14 +62,9 @@ export class EventLog implements DirectPart {
   /** Is told each new event. Only a replay sets it. */
   onAppend: ((event: ServiceEvent, number: number) => void) | undefined = undefined;
   readonly #configuredLimit: Mark;
-  /** The two limits that `append` applies. */
-  readonly #retentionLimit: Mark;
-  readonly #storageLimit: Mark;
-  /** The log's entries in the state tree; null while the state is not a tree. */
+  /** The log's entries in the state tree; null before {@link open}. */
   #entries: Entries | null = null;
   #records: EventRecords | null = null;
-  readonly #groupsEvents: boolean;
-  readonly #hasShares: boolean;
   #shares: EventShares | null = null;
   #hasUnwrittenMarks = false;
   #end = LOG_START;
@@ -96,23 +90,12 @@ export class EventLog implements DirectPart {
   readonly #lastToErase: number;
   #isErasing = false;
 
-  /** From feature level 6, the size of the log is limited by {@link trim}, and not by {@link append}. */
+  /** {@link append} limits the number of events, and {@link trim} their size. */
   constructor(parameters: Partial<Parameters>) {
-    const storageAccount = hasStorageAccount(parameters);
     this.#lastToErase = parameters.retention?.eventsAfter ?? 0;
-    this.#groupsEvents = rulesOf(parameters).groupedEvents;
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
-    const { eventBytesKept = DEFAULT_RETENTION.eventBytesKept } = parameters;
-    const bytes = storageAccount ? Number.POSITIVE_INFINITY : eventBytesKept;
-    this.#bytesKept = storageAccount ? configuredLimits(parameters).events : eventBytesKept;
+    this.#bytesKept = configuredLimits(parameters).events;
     this.#configuredLimit = { count, bytes: this.#bytesKept };
-    this.#retentionLimit = { count, bytes };
-    this.#hasShares = rulesOf(parameters).workLimits && count >= EVENT_SHARES.perRetention;
-    // The factor is exact in binary, so all replicas compute the same products.
-    this.#storageLimit = {
-      count: Math.ceil(count * STORED_PER_KEPT),
-      bytes: Math.ceil(bytes * STORED_PER_KEPT),
-    };
   }
 
   /** The number of the newest event; 0 if there is none. */
@@ -152,8 +135,8 @@ export class EventLog implements DirectPart {
     const count = this.count - this.expired;
     const bytes = this.retainedBytes;
     return count === 0
-      ? this.#retentionLimit.count
-      : Math.min(this.#retentionLimit.count, (this.#bytesKept * count) / bytes);
+      ? this.#configuredLimit.count
+      : Math.min(this.#configuredLimit.count, (this.#bytesKept * count) / bytes);
   }
 
   /** The size of all events that were ever appended. */
@@ -203,7 +186,7 @@ export class EventLog implements DirectPart {
 
   open(entries: Entries): void {
     this.#entries = entries;
-    this.#records = new EventRecords(entries, this.#groupsEvents);
+    this.#records = new EventRecords(entries);
     this.#hasUnwrittenMarks = false;
     const marks = entries.get(MARKS_KEY);
     const input = marks === undefined ? null : new Reader(marks);
@@ -213,7 +196,8 @@ export class EventLog implements DirectPart {
     this.#deletedUpTo = read();
     [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
     this.#hasRestricted = input?.remaining ? input.flag() : false;
-    if (this.#hasShares) this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted);
+    if (this.#configuredLimit.count >= EVENT_SHARES.perRetention)
+      this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted);
     this.#trimmedAtBytes = this.#end.bytes;
     this.#openedAt = this.count;
     const erased = this.#lastToErase === 0 ? undefined : entries.get(ERASED_KEY);
@@ -235,15 +219,13 @@ export class EventLog implements DirectPart {
     this.#shares?.flush();
     this.#restoreMark = this.count;
     this.#openedAt = this.count;
-    this.#writeMarks(present(this.#entries, "a restored state is a tree"));
+    this.#writeMarks();
   }
 
   /**
    * An event without a key gets no share, because no filter could tell it from the events of other writers.
    */
   append(event: ServiceEvent, writer?: Digest): void {
-    const entries = this.#entries;
-    if (entries === null) return;
     const record = encodeEvent(event, BLANK_HEADER);
     const bytes = record.length - HEADER_BYTES;
     const before = this.#end;
@@ -256,21 +238,19 @@ export class EventLog implements DirectPart {
       event.readers && new Set(event.readers.map(labelOfReader));
     this.onAppend?.(event, this.count);
     this.#hasRestricted ||= event.readers !== undefined;
-    while (this.#exceedsLimit(this.#expiredUpTo, this.#retentionLimit)) this.#expireOldest();
-    while (this.#exceedsLimit(this.#deletedUpTo, this.#storageLimit)) this.#deleteOldest();
-    if (this.#groupsEvents) this.#hasUnwrittenMarks = true;
-    else this.#writeMarks(entries);
+    const kept = this.#configuredLimit.count;
+    while (this.#exceedsCount(this.#expiredUpTo, kept)) this.#expireOldest();
+    // The factor is exact in binary, so all replicas compute the same product.
+    while (this.#exceedsCount(this.#deletedUpTo, Math.ceil(kept * STORED_PER_KEPT))) this.#deleteOldest();
+    this.#hasUnwrittenMarks = true;
   }
 
-  /**
-   * Writes the marks and the newest group of events, which the log keeps in memory between checkpoints if it
-   * groups events.
-   */
+  /** Writes the marks and the newest group of events, which the log keeps in memory between checkpoints. */
   flush(): void {
     if (!this.#hasUnwrittenMarks) return;
     this.#stored.flush();
     this.#shares?.flush();
-    this.#writeMarks(present(this.#entries, "a log with events is open"));
+    this.#writeMarks();
     this.#hasUnwrittenMarks = false;
   }
 
@@ -301,13 +281,13 @@ export class EventLog implements DirectPart {
     return present(this.#records ?? undefined, "a log with events is open");
   }
 
-  #writeMarks(entries: Entries): void {
+  #writeMarks(): void {
     const marks = Writer.pooled(48);
     for (const { count, bytes } of [this.#end, this.#expiredUpTo, this.#deletedUpTo])
       marks.u48(count).u48(bytes);
     if (this.#restoreMark > 0 || this.#hasRestricted) marks.u48(this.#shift).u48(this.#restoreMark);
     if (this.#hasRestricted) marks.u8(1);
-    entries.put(MARKS_KEY, marks.finish());
+    present(this.#entries, "a log with events is open").put(MARKS_KEY, marks.finish());
   }
 
   /** Returns the event's size. */
@@ -354,12 +334,9 @@ export class EventLog implements DirectPart {
     return this.#end.bytes - from.bytes > bytesMax && (bytesMax === 0 || this.#end.count - from.count > 1);
   }
 
-  /**
-   * Whether the events after the mark `from` exceed the limit in number or size. A single event never does.
-   */
-  #exceedsLimit(from: Mark, limit: Mark): boolean {
-    const count = this.#end.count - from.count;
-    return count > 1 && (count > limit.count || this.#end.bytes - from.bytes > limit.bytes);
+  /** Whether there are more events after the mark `from` than `countMax`. A single event is never too many. */
+  #exceedsCount(from: Mark, countMax: number): boolean {
+    return this.#end.count - from.count > Math.max(1, countMax);
   }
 
   #header(number: number): Header {

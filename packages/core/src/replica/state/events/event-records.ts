@@ -15,24 +15,21 @@ const GROUP = 0xff;
 
 /**
  * The numbered records of the event log, as entries of the state tree. The tree places entries by their
- * digests, so every new entry changes a page of its own, which must be read, hashed and written. With
- * `groups`, short records therefore share entries, and a group is written when the next group begins or at
- * `flush`.
+ * digests, so every new entry changes a page of its own, which must be read, hashed and written. Short
+ * records therefore share entries, and a group is written when the next group begins or at `flush`.
  */
 export class EventRecords {
   readonly #entries: Omit<Entries, "entries">;
-  readonly #groups: boolean;
   /** The newest short records, which are not yet in the entries. All belong to one group. */
   #buffered: { readonly number: number; readonly record: Uint8Array }[] = [];
 
-  constructor(entries: Omit<Entries, "entries">, groups: boolean) {
+  constructor(entries: Omit<Entries, "entries">) {
     this.#entries = entries;
-    this.#groups = groups;
   }
 
   /** Stores a record whose number is above all others. The record must not change afterwards. */
   add(number: number, record: Uint8Array): void {
-    if (this.#groups && record.length <= GROUPED_BYTES_MAX) {
+    if (record.length <= GROUPED_BYTES_MAX) {
       if (!this.#isInBufferedGroup(number)) this.flush();
       this.#buffered.push({ number, record });
       return;
@@ -95,9 +92,9 @@ export class EventRecords {
     return first !== undefined && groupOf(first.number) === groupOf(number);
   }
 
-  /** Null for a long record, and for a record from before the log had groups. */
+  /** Null for a long record, and for a single record from before feature level 4. */
   #findInGroup(number: number): { readonly record: Uint8Array; readonly isLast: boolean } | null {
-    const group = (this.#groups ? this.#entries.get(keyOfGroup(number)) : undefined) ?? NOTHING;
+    const group = this.#entries.get(keyOfGroup(number)) ?? NOTHING;
     for (let at = 0; at < group.length;) {
       const end = endOfRecord(group, at);
       if (group[at] === number % GROUP_RECORDS)

@@ -8,7 +8,6 @@ import { ANSWER_BYTES_MAX } from "../../../wire/clients/read-messages.ts";
 import { accountOf, isUserOrOrganisation } from "../../../wire/clients/user-id.ts";
 import { toHex } from "../../../wire/hex.ts";
 import { NOTHING } from "../../../wire/peers/messages.ts";
-import { DecodeError } from "../../../wire/reader.ts";
 import { type PagedLog, type ReadSource, ReadTopic } from "../../base/read-source.ts";
 import { type ClientPolicy, isAdmitted } from "../clients/client-policy.ts";
 import type { UserTable } from "../users/user-table.ts";
@@ -42,13 +41,11 @@ interface KeptPage {
   readonly last: number;
 }
 
-/** The clients of an epoch in which events can name their readers. */
+/** The clients of an epoch, whom events can name as their readers. */
 export interface EpochClients extends Pick<ServiceTraits, "suitsOldLibrary"> {
   readonly epoch: number;
   readonly policy: ClientPolicy;
   readonly users?: Pick<UserTable, "organisations" | "keys" | "actsAs"> | undefined;
-  /** Whether roles can be readers. */
-  readonly eventRoles?: boolean;
 }
 
 /** Which events a page considers. */
@@ -70,8 +67,8 @@ export class EventSource implements ReadSource {
     lastOf: (question) => decodeEventQuestion(question).last,
   };
   readonly #log: EventLog;
-  readonly #clients: EpochClients | undefined;
-  readonly #unfinished: { readonly isPending: boolean } | undefined;
+  readonly #clients: EpochClients;
+  readonly #unfinished: { readonly isPending: boolean };
   readonly #service: Pick<Service, "id" | "mayReadEvents">;
   /**
    * The number of the last event of the newest page. Pages for slower readers end at the same event, so that
@@ -82,8 +79,8 @@ export class EventSource implements ReadSource {
   constructor(
     log: EventLog,
     service: Pick<Service, "id" | "mayReadEvents">,
-    unfinished?: { readonly isPending: boolean },
-    clients?: EpochClients,
+    unfinished: { readonly isPending: boolean },
+    clients: EpochClients,
   ) {
     this.#clients = clients;
     this.#unfinished = unfinished;
@@ -94,8 +91,6 @@ export class EventSource implements ReadSource {
   allows(client: Digest, request: Uint8Array, signer?: Digest): boolean {
     const { filter, audience } = decodeEventRequest(request);
     const { key, isPrefix } = filter;
-    if (audience !== undefined && this.#clients === undefined)
-      throw new DecodeError("an audience of events below feature level 5");
     if (typeof audience === "object" && audience.key !== client) return false;
     // Two keys of one user may have different roles.
     if (isCertified(audience) && audience.certified.key !== signer) return false;
@@ -115,7 +110,7 @@ export class EventSource implements ReadSource {
     // The client or this replica has yet to enter the other's epoch.
     if (!this.#serves(audience)) return null;
     // A watch from the newest event must not begin between the steps of a deletion.
-    if (after === null && this.#unfinished?.isPending === true) return null;
+    if (after === null && this.#unfinished.isPending) return null;
     const question =
       after === null
         ? { type: "facts" as const, last: this.#log.count }
@@ -160,12 +155,9 @@ export class EventSource implements ReadSource {
    * faulty replica collect pages for a key before the key is admitted under its name.
    */
   #serves(audience: Audience | undefined): boolean {
-    if (audience === undefined) return true;
-    if (this.#clients === undefined) return false;
+    if (audience === undefined || audience === "everyone") return true;
     const { epoch, policy } = this.#clients;
-    if (audience === "everyone") return true;
-    const { key, certified } = audience;
-    if (certified !== undefined && this.#clients.eventRoles !== true) return false;
+    const { key } = audience;
     return (
       audience.epoch === epoch &&
       (isUserOrOrganisation(key) ? this.#nameOf(key) !== undefined : isAdmitted(policy, key))
@@ -174,7 +166,7 @@ export class EventSource implements ReadSource {
 
   /** Null until this replica has registered the certificate that the reader expects, or a newer one. */
   #withPresentRoles(audience: UserAudience): UserAudience | null {
-    const users = this.#clients?.users;
+    const users = this.#clients.users;
     const { key, issuedAt } = audience.certified;
     const roles = users?.actsAs(key, { caller: audience.key, issuedAt }) && users.keys.get(key)?.user.roles;
     return roles ? { ...audience, certified: { key, issuedAt, roles } } : null;
@@ -189,12 +181,12 @@ export class EventSource implements ReadSource {
   }
 
   #nameOf(reader: Digest): string | undefined {
-    if (!isUserOrOrganisation(reader)) return this.#clients?.policy.names?.get(reader);
-    return this.#clients?.users?.organisations.nameOf(accountOf(reader));
+    if (!isUserOrOrganisation(reader)) return this.#clients.policy.names?.get(reader);
+    return this.#clients.users?.organisations.nameOf(accountOf(reader));
   }
 
   #selectionOf({ filter, audience }: Pick<PageQuestion, "filter" | "audience">): Selection {
-    if (audience === undefined) return { filter, readers: [], suits: this.#clients?.suitsOldLibrary };
+    if (audience === undefined) return { filter, readers: [], suits: this.#clients.suitsOldLibrary };
     if (audience === "everyone") return { filter, readers: null };
     const name = this.#nameOf(audience.key);
     if (name === undefined) return { filter, readers: [toHex(audience.key)] };

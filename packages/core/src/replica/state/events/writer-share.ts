@@ -47,14 +47,11 @@ export class WriterShare {
     this.#entries = entries;
     this.#limit = limit;
     const prefix = Uint8Array.of(tag);
-    this.#records = new EventRecords(
-      {
-        get: (key) => entries.get(joinBytes(prefix, key)),
-        put: (key, value) => entries.put(joinBytes(prefix, key), value),
-        delete: (key) => entries.delete(joinBytes(prefix, key)),
-      },
-      true,
-    );
+    this.#records = new EventRecords({
+      get: (key) => entries.get(joinBytes(prefix, key)),
+      put: (key, value) => entries.put(joinBytes(prefix, key), value),
+      delete: (key) => entries.delete(joinBytes(prefix, key)),
+    });
     const saved = entries.get(prefix);
     if (saved === undefined) return;
     const input = new Reader(saved);

@@ -12,42 +12,38 @@ const ANY_VERSION = "\0\0\0\0";
 const OPEN_BRACKET = 0x5b;
 
 /**
- * The 32 bytes by which a key's record recognizes a repeat. Below feature level 6, they are the digest of the
- * request. From level 6, their second half has digests of the call and of its version, by which a call of the
- * library repeats an HTTP request, or the reverse.
+ * The 32 bytes by which a key's record recognizes a repeat. The first half is from the digest of the request. The
+ * second has digests of the call and of its version, by which a call of the library repeats an HTTP request, or
+ * the reverse. A record from before feature level 6 has the whole digest of the request.
  */
 export class CallMark {
   readonly #hash: Hash;
   readonly #request: string;
   readonly #isOfLibrary: boolean;
   readonly #isForReceipt: boolean;
-  readonly #isShared: boolean;
   readonly #body: Uint8Array;
   /** False for a receipt, which certifies the call's bytes together with their version tag. */
   readonly #separatesVersion: boolean;
 
-  constructor({ fingerprint, body }: KeyedCommand, isForReceipt: boolean, hash: Hash, isShared: boolean) {
+  constructor({ fingerprint, body }: KeyedCommand, isForReceipt: boolean, hash: Hash) {
     const request = Writer.pooled(1 + fingerprint.length + body.length).u8(Number(isForReceipt));
     this.#request = hash(request.raw(fingerprint).raw(body).finish());
     this.#hash = hash;
     this.#isOfLibrary = sameBytes(fingerprint, LIBRARY_FINGERPRINT);
     this.#isForReceipt = isForReceipt;
-    this.#isShared = isShared;
     this.#body = body;
     this.#separatesVersion = !isForReceipt && body[0] === OPEN_BRACKET;
   }
 
   /** The mark to record. A call that states no version is of the version of its result. */
   after(outcome: Outcome): string {
-    if (!this.#isShared) return this.#request;
     const stated = this.#versionIn(this.#body);
     const version = stated === ANY_VERSION && outcome.ok ? this.#versionIn(outcome.result) : stated;
     return this.#request.slice(0, REQUEST_BYTES) + this.#callFrom(this.#isOfLibrary) + version;
   }
 
-  /** Whether this command repeats the one with the recorded mark, which may be of an earlier level. */
+  /** Whether this command repeats the one with the recorded mark. */
   repeats(recorded: string): boolean {
-    if (!this.#isShared) return recorded === this.#request;
     if (recorded.startsWith(this.#request.slice(0, REQUEST_BYTES))) return true;
     if (!recorded.startsWith(this.#callFrom(!this.#isOfLibrary), REQUEST_BYTES)) return false;
     const version = this.#versionIn(this.#body);

@@ -6,7 +6,7 @@ import { accountOf } from "../../../wire/clients/user-id.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { KEY_LIMITS } from "../retention/key-limits.ts";
-import type { Shares } from "../retention/shares.ts";
+import { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { MARKS_KEY, noteKey, RETENTION_KEY, recordKey } from "./entry-keys.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
@@ -46,8 +46,8 @@ export interface KeyUsage {
 export class KeyTable implements DirectPart {
   readonly part: Part = Part.Idempotency;
   readonly #shareBytesMax: number;
-  readonly #shares: Shares | undefined;
-  readonly #totalBytesMax: (() => number | undefined) | undefined;
+  readonly #shares: Shares;
+  readonly #totalBytesMax: () => number;
   /** The size that the administrators allow, and the last such size that the records have met. */
   readonly #retention: number;
   #metRetention = Number.POSITIVE_INFINITY;
@@ -62,11 +62,11 @@ export class KeyTable implements DirectPart {
   #closedAt = 0;
   #earliestExpiry = Number.POSITIVE_INFINITY;
 
-  /** From feature level 6, the identities' `shares` and the present `totalBytesMax` also limit the records. */
+  /** The identities' `shares` and the present `totalBytesMax` also limit the records. */
   constructor(
     shareBytes: number = KEY_LIMITS.shareBytesMax,
-    shares?: Shares,
-    totalBytesMax?: () => number | undefined,
+    shares: Shares = new Shares({}),
+    totalBytesMax: () => number = () => Number.POSITIVE_INFINITY,
     retention: number = Number.POSITIVE_INFINITY,
   ) {
     this.#retention = retention;
@@ -154,7 +154,7 @@ export class KeyTable implements DirectPart {
    */
   hasRoom(identity: Digest): boolean {
     const account = accountOf(identity);
-    const bytesMax = Math.min(this.#shareBytes, this.#shares?.of(account) ?? Number.POSITIVE_INFINITY);
+    const bytesMax = Math.min(this.#shareBytes, this.#shares.of(account) ?? Number.POSITIVE_INFINITY);
     if (account === identity) return this.#bytes < bytesMax || this.#excessOf(identity) < 0;
     return 2 * this.#bytes < bytesMax || (this.#excessOf(account) < 0 && this.#excessOf(identity) < 0);
   }
@@ -255,18 +255,18 @@ export class KeyTable implements DirectPart {
    */
   #excessOf(identity: Digest): number {
     const own = this.bytesOf(identity);
-    const share = this.#shares?.of(accountOf(identity)) ?? Number.POSITIVE_INFINITY;
+    const share = this.#shares.of(accountOf(identity)) ?? Number.POSITIVE_INFINITY;
     const free = 2 * this.#shareBytes - this.#bytes;
     if (isUser(identity)) return Math.max((USER_WEIGHT * own - free) / 2, 2 * own - share);
     return Math.max(own - free, 2 * (own - share));
   }
 
   get #shareBytes(): number {
-    return Math.min(this.#shareBytesMax, (this.#totalBytesMax?.() ?? Number.POSITIVE_INFINITY) / 2);
+    return Math.min(this.#shareBytesMax, this.#totalBytesMax() / 2);
   }
 
   get #open() {
-    return present(this.#stored, "the state must be a tree");
+    return present(this.#stored, "an open table of keys");
   }
 }
 

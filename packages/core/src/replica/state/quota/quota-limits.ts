@@ -17,7 +17,7 @@ export const QUOTA_LIMITS = {
   sharesMax: 1_000,
 } as const;
 
-/** From feature level 7, scheduled commands may exceed each limit by these bytes, so that they run in time. */
+/** Scheduled commands may exceed each limit by these bytes, so that they run in time. */
 export const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
 export const NO_EXCESS = { share: 0, quota: 0, disks: 0 };
 
@@ -71,10 +71,9 @@ export class QuotaLimits {
       const remedy = keepsHistory ? "compact the history" : "delete data";
       return `the state would exceed its quota of ${this.#sizes.quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
     }
-    // From feature level 6, old events make room for new ones.
-    const besides = this.#sizes.account === undefined ? eventBytes : scheduledBytes;
+    // Old events make room for new ones, so `eventBytes` need none on the disks.
     const room = this.#sizes.diskRoom + this.excess.disks;
-    return growth + besides > 0 && room < unwritten + besides ? DISKS_FULL : null;
+    return growth + scheduledBytes > 0 && room < unwritten + scheduledBytes ? DISKS_FULL : null;
   }
 
   beyondShare(caller: Digest, growth: number): string | null {

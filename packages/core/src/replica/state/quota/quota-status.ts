@@ -8,7 +8,7 @@ import type { StorageAccount, StorageStatus } from "./storage-account.ts";
 const WRITERS_MAX = 20;
 const NO_PARTS: SequenceParts = { eventBytes: 0, historyBytes: 0, logBytes: 0 };
 
-/** What an identity holds. From feature level 6, its share applies to each of the sizes. */
+/** What an identity holds. Its share applies to each of the sizes. */
 interface ShareStatus<Share = number> extends Partial<SequenceParts> {
   readonly id: string;
   readonly bytes: number;
@@ -30,7 +30,6 @@ export interface QuotaStatus {
   readonly shares: readonly ShareStatus[];
   /** The other identities with the most events, history and log. Counted only while a share is set. */
   readonly writers?: readonly ShareStatus<number | null>[] | undefined;
-  /** Absent below feature level 6. */
   readonly storage?: StorageStatus | undefined;
   /** The number of the newest event, and whether an erasure of events is under way. */
   readonly events?: { readonly newest: number; readonly isErasing: boolean };
@@ -42,7 +41,7 @@ export interface QuotaStatus {
 export function holdingsOf(
   shares: Shares,
   usageOf: (identity: Digest) => number,
-  account: StorageAccount | undefined,
+  account: StorageAccount,
   sequences: SequenceShares | undefined,
 ): Pick<QuotaStatus, "shares" | "writers"> {
   const parts = sequences?.parts;
@@ -50,7 +49,7 @@ export function holdingsOf(
     id: toHex(identity),
     bytes: usageOf(identity),
     shareBytes,
-    ...account?.heldBy(identity),
+    ...account.heldBy(identity),
     ...(parts && (parts.get(identity) ?? NO_PARTS)),
   });
   const sumOf = (each: SequenceParts): number => each.eventBytes + each.historyBytes + each.logBytes;

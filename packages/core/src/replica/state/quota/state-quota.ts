@@ -30,9 +30,8 @@ const NO_RECORD = Uint8Array.of(0);
 export class StateQuota implements DirectPart {
   readonly part: Part = Part.Quota;
   readonly disks: DiskReports;
-  /** Undefined below feature level 6. */
-  readonly account: StorageAccount | undefined;
-  /** Undefined below feature level 6, and while no identity has a share. */
+  readonly account: StorageAccount;
+  /** Undefined while no identity has a share. */
   sequences: SequenceShares | undefined;
   /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
   isActive = false;
@@ -44,7 +43,7 @@ export class StateQuota implements DirectPart {
   readonly sizes: StateSizes;
   readonly #limits: QuotaLimits;
   readonly #options: StateQuotaOptions;
-  /** This part's entries; null until the state is a tree. */
+  /** This part's entries; null before {@link open}. */
   #records: Entries | null = null;
   /** Null if no identity has a share or owns an entry. */
   #owners: Owners | null = null;
@@ -67,9 +66,7 @@ export class StateQuota implements DirectPart {
     this.account = this.sizes.account;
   }
 
-  /** Undefined while the state is not a tree. */
-  get status(): QuotaStatus | undefined {
-    if (this.#records === null) return undefined;
+  get status(): QuotaStatus {
     const { account } = this;
     let holdings: ReturnType<typeof holdingsOf> | undefined;
     const read = () =>
@@ -86,21 +83,17 @@ export class StateQuota implements DirectPart {
         return read().writers;
       },
       get storage() {
-        return account?.status;
+        return account.status;
       },
       events: { newest: this.#options.events.count, isErasing: this.#options.events.isErasing },
       refused: this.#refusedCount,
     };
   }
 
-  /**
-   * Equal at all replicas. Undefined while the state is not a tree, and for pages, which reach the tree only
-   * at checkpoints.
-   */
+  /** Equal at all replicas. Undefined for pages, which reach the tree only at checkpoints. */
   get size(): StateSize | undefined {
-    const { status } = this;
-    if (status === undefined || this.sizes.isPaged) return undefined;
-    const { bytes: countedBytes, quotaBytes, diskRoomBytes } = status;
+    if (this.sizes.isPaged) return undefined;
+    const { bytes: countedBytes, quotaBytes, diskRoomBytes } = this.status;
     return { storedBytes: this.sizes.storedBytes, countedBytes, quotaBytes, diskRoomBytes };
   }
 
@@ -110,9 +103,9 @@ export class StateQuota implements DirectPart {
 
   /** Whether more is stored than the retentions allow. */
   get needsTrim(): boolean {
-    if (this.account?.needsTrim === true) return true;
+    if (this.account.needsTrim) return true;
     const history = this.sizes.history();
-    return history?.needsTrim(this.sizes.retentionOf(history)) === true;
+    return history?.needsTrim(this.account.retentionOf(history)) === true;
   }
 
   /** Connects the quota to the tree, before {@link open}. */
@@ -123,23 +116,22 @@ export class StateQuota implements DirectPart {
 
   open(records: Entries): void {
     this.#records = records;
-    this.sizes.isOpen = true;
     const input = new Reader(records.get(RECORD_KEY) ?? NO_RECORD);
     this.sizes.pagedBytes = input.flag() ? input.u48() : null;
     this.disks.read(input);
     const owners = new Owners(records);
     const hasShares = !this.#options.shares.isEmpty;
     this.#owners = !this.sizes.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
-    if (this.account && hasShares && !this.sizes.isPaged)
+    if (hasShares && !this.sizes.isPaged)
       this.sequences = new SequenceShares(this.#options.shares, this.account.sequenceSizes, records);
     this.#activate();
-    this.account?.onCheckpoint();
+    this.account.onCheckpoint();
   }
 
   flush(): void {
     const records = present(this.#records, "an open quota at a checkpoint");
-    this.account?.onCheckpoint();
-    if (this.account) SequenceShares.flush(this.sequences, records);
+    this.account.onCheckpoint();
+    SequenceShares.flush(this.sequences, records);
     if (this.sizes.pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
     const out = new Writer(256).u8(Number(this.sizes.pagedBytes !== null));
     if (this.sizes.pagedBytes !== null) out.u48(this.sizes.pagedBytes);
@@ -160,8 +152,7 @@ export class StateQuota implements DirectPart {
     this.disks.add(request.client, request.timestamp, reading.clock);
     this.#activate();
     // The account must not read the size of pages from the tree, where it changes at checkpoints.
-    if (this.account && this.sizes.isPaged && this.isActive)
-      this.sizes.pagedBytes ??= this.sizes.measurePages();
+    if (this.sizes.isPaged && this.isActive) this.sizes.pagedBytes ??= this.sizes.measurePages();
   }
 
   /** To be called before a command. */
@@ -184,7 +175,7 @@ export class StateQuota implements DirectPart {
   refusalOfUpload(caller: Digest, bytes: number): Outcome | null {
     this.#limits.excess = NO_EXCESS;
     if (this.sizes.isPaged && this.isActive) this.sizes.pagedBytes ??= this.sizes.measurePages();
-    const isFull = this.sizes.diskRoom < bytes + (this.#options.attachments?.totals.uploadBytes ?? 0);
+    const isFull = this.sizes.diskRoom < bytes + this.#options.attachments.totals.uploadBytes;
     const reason = isFull
       ? DISKS_FULL
       : (this.#limits.lackOfRoom(bytes, 0, bytes, 0) ?? this.#limits.beyondShare(caller, bytes));
@@ -234,9 +225,9 @@ export class StateQuota implements DirectPart {
   /** To be called after each entry. Frees a part of the events and the history beyond their retentions. */
   trim(): void {
     this.sequences?.endEntry();
-    if (this.account !== undefined) this.#options.events.trim(this.account.limits.events);
+    this.#options.events.trim(this.account.limits.events);
     const history = this.sizes.history();
-    history?.trim(this.sizes.retentionOf(history));
+    history?.trim(this.account.retentionOf(history));
   }
 
   #activate(): void {
@@ -265,7 +256,7 @@ export class StateQuota implements DirectPart {
   }
 
   readonly #usageOf = (account: Digest): number =>
-    (this.#owners?.usageOf(account) ?? 0) + (this.#options.attachments?.usageOf(account).chargedBytes ?? 0);
+    (this.#owners?.usageOf(account) ?? 0) + this.#options.attachments.usageOf(account).chargedBytes;
 
   #refuse(text: string): Outcome {
     this.#refusedCount += 1;

@@ -1,11 +1,10 @@
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Service } from "../../../service/interface/service.ts";
-import type { KeptHistory, Retention, ServiceTraits } from "../../../service/interface/service-traits.ts";
+import type { KeptHistory, ServiceTraits } from "../../../service/interface/service-traits.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentRecords } from "../attachments/attachment-records.ts";
-import { hasStorageAccount, RETENTION_LIMITS } from "../retention/retention.ts";
 import type { Shares } from "../retention/shares.ts";
 import { Part } from "../tree/tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
@@ -21,7 +20,7 @@ export interface StateQuotaOptions extends AccountedParts {
   readonly service: Service;
   readonly traits: ServiceTraits;
   readonly shares: Shares;
-  readonly attachments?: AttachmentRecords | undefined;
+  readonly attachments: AttachmentRecords;
 }
 
 /** Entries that report each write. */
@@ -32,16 +31,13 @@ export interface WatchedEntries extends Entries {
 /** Measures the state, and the room that the quota and the disks leave for it. `StateQuota` sets the fields. */
 export class StateSizes {
   readonly disks: DiskReports;
-  /** Undefined below feature level 6. */
-  readonly account: StorageAccount | undefined;
+  readonly account: StorageAccount;
   /** Whether the service keeps its state in pages of its own, and not in the tree. */
   readonly isPaged: boolean;
   readonly quotaBytes: number;
   /** These two are undefined before `StateQuota.attach`. */
   tree!: StateTree;
   serviceEntries!: WatchedEntries;
-  /** False until the state is a tree. */
-  isOpen = false;
   /**
    * The size of a state of pages, as measured once and then changed by each command; null while nothing
    * limits the state.
@@ -56,7 +52,7 @@ export class StateSizes {
     this.isPaged = service.state.moveInto === undefined;
     this.quotaBytes = parameters.quotaBytes ?? UNLIMITED;
     const own = { bytes: () => this.serviceBytes, history: () => this.history() };
-    if (hasStorageAccount(parameters)) this.account = new StorageAccount(options, own, this.disks);
+    this.account = new StorageAccount(options, own, this.disks);
   }
 
   /** The size of the service's state with its history, the idempotency keys, and the events. */
@@ -82,26 +78,18 @@ export class StateSizes {
 
   get diskRoom(): number {
     const { capacity } = this.disks;
-    return capacity === AMPLE ? UNLIMITED : capacity - (this.account?.fixedBytes ?? this.storedBytes);
+    return capacity === AMPLE ? UNLIMITED : capacity - this.account.fixedBytes;
   }
 
   get attachedBytes(): number {
-    return this.#options.attachments?.totals.chargedBytes ?? 0;
+    return this.#options.attachments.totals.chargedBytes;
   }
 
   /** A service without events has no history, which spares it the lookup. */
   history(): KeptHistory | null {
     const { events, traits } = this.#options;
-    if (!this.isOpen || events.count === 0) return null;
+    if (events.count === 0) return null;
     return traits.historyIn?.(this.serviceEntries) ?? null;
-  }
-
-  retentionOf(history: KeptHistory): Retention {
-    if (this.account !== undefined) return this.account.retentionOf(history);
-    const { historyBytesKept, compactedBytesKept } = RETENTION_LIMITS;
-    const room = Math.min(this.quotaBytes - this.serviceBytes, this.diskRoom) + history.storedBytes;
-    const bytesKept = this.#options.parameters.historyBytesKept ?? Math.min(historyBytesKept, room / 2);
-    return { bytesKept, compactedBytesKept };
   }
 
   countedBytes(withHistory: boolean): number {

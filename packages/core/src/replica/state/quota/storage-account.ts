@@ -94,7 +94,7 @@ export class StorageAccount {
   /** The size of batches after which small disks need a checkpoint, because only a checkpoint frees the log. */
   get checkpointBytes(): number {
     const { capacity } = this.#disks;
-    return capacity === AMPLE ? AMPLE : checkpointBytesOn(capacity, this.#parts.parameters);
+    return capacity === AMPLE ? AMPLE : checkpointBytesOn(capacity);
   }
 
   /** Whether events or replies exceed their limits. */

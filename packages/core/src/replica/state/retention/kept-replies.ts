@@ -1,7 +1,7 @@
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { isUser } from "../../../wire/clients/accounts.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
-import type { Shares } from "./shares.ts";
+import { Shares } from "./shares.ts";
 
 /** Maximum size of the results kept for one client: 1 MiB. The oldest replies are dropped first. */
 export const CLIENT_BYTES_MAX = 1_048_576;
@@ -11,7 +11,7 @@ export const KEPT_BYTES_MAX = 268_435_456;
 const IDENTITY_BYTES_MAX = 67_108_864;
 /** A share lowers that limit to no less than 4 MiB, so that the largest reply stays. */
 const SHARE_BYTES_MIN = 4_194_304;
-/** From feature level 6, replies with more bytes of results have a queue of their own. */
+/** Replies with more bytes of results have a queue of their own. */
 const SMALL_RESULT_BYTES_MAX = 4_096;
 /** Estimated overhead of one reply, excluding its results and its path. */
 const REPLY_BYTES = 256;
@@ -62,18 +62,18 @@ interface Queue {
 
 /**
  * The eviction queue for the kept replies of all clients, ordered by position in the global order. The order
- * depends only on the replicated state, so all replicas evict the same replies. From feature level 6, small
- * and large replies have a queue each, and the fuller queue loses a reply. A few large reads therefore cannot
- * evict the replies to all writes.
+ * depends only on the replicated state, so all replicas evict the same replies. Small and large replies
+ * have a queue each, and the fuller queue loses a reply. A few large reads therefore cannot evict the
+ * replies to all writes.
  */
 export class KeptReplies {
   readonly #bytesMax: number;
-  readonly #shares: Shares | undefined;
+  readonly #shares: Shares;
   #small = emptyQueue();
   #large = emptyQueue();
 
-  /** `bytesMax` must be the same at every replica. `shares` is present from feature level 6. */
-  constructor(bytesMax: number = KEPT_BYTES_MAX, shares?: Shares) {
+  /** `bytesMax` must be the same at every replica. */
+  constructor(bytesMax: number = KEPT_BYTES_MAX, shares: Shares = new Shares({})) {
     this.#bytesMax = bytesMax;
     this.#shares = shares;
   }
@@ -84,7 +84,7 @@ export class KeptReplies {
 
   /** The limit on the replies of all sessions of a key, organisation or user. */
   bytesMaxOf(identity: Digest): number {
-    const share = this.#shares?.of(accountOf(identity)) ?? IDENTITY_BYTES_MAX;
+    const share = this.#shares.of(accountOf(identity)) ?? IDENTITY_BYTES_MAX;
     return Math.max(Math.min(IDENTITY_BYTES_MAX, share) / (isUser(identity) ? 2 : 1), SHARE_BYTES_MIN);
   }
 
@@ -127,7 +127,7 @@ export class KeptReplies {
   }
 
   #queueOf({ resultBytes }: QueuedReply): Queue {
-    return resultBytes > SMALL_RESULT_BYTES_MAX && this.#shares !== undefined ? this.#large : this.#small;
+    return resultBytes > SMALL_RESULT_BYTES_MAX ? this.#large : this.#small;
   }
 }
 

@@ -23,7 +23,7 @@ export const RETENTION_LIMITS = {
   compactedBytesKept: 33_554_432,
   /** The batches between two checkpoints take at most the disks' capacity divided by this number. */
   checkpointsPerCapacity: 16,
-  /** From level 9 they also take at most 16 MiB, so that the reserve holds those of all unstable checkpoints. */
+  /** They also take at most 16 MiB, so that the reserve holds those of all unstable checkpoints. */
   checkpointBytesMax: 16_777_216,
 } as const;
 
@@ -95,8 +95,8 @@ export function fittedLimits(limits: Limits, usage: Usage, capacity: number): Li
 }
 
 /** The size of batches after which a checkpoint is due on disks that have reported this capacity. */
-export function checkpointBytesOn(capacity: number, parameters: Pick<Parameters, "featureLevel">): number {
+export function checkpointBytesOn(capacity: number): number {
   const { bytesMin, checkpointsPerCapacity, checkpointBytesMax } = RETENTION_LIMITS;
   const bytes = Math.max(bytesMin, capacity / checkpointsPerCapacity);
-  return rulesOf(parameters).boundedCheckpoints ? Math.min(bytes, checkpointBytesMax) : bytes;
+  return Math.min(bytes, checkpointBytesMax);
 }

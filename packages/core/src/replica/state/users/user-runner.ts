@@ -140,9 +140,8 @@ export class UserRunner {
 
   /** A key of another organisation gets the same answer as an unknown one. */
   #identify(key: Digest, asker: Digest): Outcome {
-    const { identifiesKeys, clientPolicy } = this.#options;
+    const { clientPolicy } = this.#options;
     const { keys } = this.#table;
-    if (!identifiesKeys) return { ok: false, code: OutcomeCode.Malformed };
     const name = keys.get(asker)?.user.organisation ?? clientPolicy.names?.get(asker) ?? null;
     const user = keys.get(key)?.user;
     if (key !== asker && user?.organisation !== name) return outcomeOfUserRefusal("not-registered");

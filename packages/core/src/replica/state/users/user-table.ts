@@ -32,8 +32,6 @@ export interface UserTableOptions {
   readonly onChange: () => void;
   /** Whether a request of this key is deferred. */
   readonly isWaiting: (key: Digest) => boolean;
-  readonly remembersSignOuts?: boolean;
-  readonly identifiesKeys?: boolean;
 }
 
 /** Gets a key that was registered or has ended, or null for any key. Is called during execution. */
@@ -48,7 +46,7 @@ export class UserTable implements DirectPart {
   readonly organisations: Organisations;
   readonly listeners: Set<UserListener> = new Set();
   keys: CertifiedKeys = new CertifiedKeys(null);
-  /** Undefined below feature level 8. */
+  /** Undefined before {@link open}. */
   signedOut: SignedOutKeys | undefined;
   /** Grows whenever a client loses its admission. It is not replicated. */
   endings = 0;
@@ -66,7 +64,7 @@ export class UserTable implements DirectPart {
     this.#entries = entries;
     this.#floor = 0;
     this.keys = new CertifiedKeys(entries);
-    if (this.#options.remembersSignOuts) this.signedOut = new SignedOutKeys(entries);
+    this.signedOut = new SignedOutKeys(entries);
     this.organisations.open(entries);
     for (const { key, value } of entries.entries()) {
       const name = new Reader(key.subarray(1));
