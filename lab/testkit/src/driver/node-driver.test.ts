@@ -103,7 +103,6 @@ class NodeBench implements DriverBench {
       self: SELF,
       create: (outbox) => this.#watched(create(outbox)),
       store: this.#disk.store,
-      separateCertificates: true,
       hash: digestOf,
       ...this.#trust,
       recorder: createMetrics({ processMetrics: false }),

@@ -23,7 +23,7 @@ export async function describeChangedModules(
   const inForce = survey.current.programDigest;
   const outline = checked ? outlineOf(checked) : modules;
   if (next?.programDigest === undefined || next.programDigest === inForce) return [];
-  // At levels before 7, a change has no list although its program was named.
+  // A named program gives no list if its digest is not that of a version file.
   if (outline === undefined) return "program" in options ? [] : [UNLISTED];
   const contained = checked && programsIn(checked).find((each) => hasDigest(each, inForce));
   const before =

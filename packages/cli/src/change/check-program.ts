@@ -1,4 +1,3 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import type { Proposal } from "@destiny/operator/changes/proposal";
 import { type ProgramModule, type TraceOptions, traceProgram } from "@destiny/runtime/loading/program-trace";
@@ -26,29 +25,26 @@ export function checkProgram(
 ): CheckedProgram {
   const named = proposal.next?.programDigest;
   const levels = parametersOf(proposal.next ?? current);
-  const refuse = (digest: string, advice = ""): CheckedProgram => ({
-    refusal: new Failure(
-      `not approved: ${file} has the digest ${digest}, and the change names ${named ?? "no digest"}${advice}`,
-    ),
-  });
-  // A digest that is in force may be of any earlier feature level.
+  // A digest that is in force may have an older form.
   const isInForce = named === current.programDigest;
-  const sourceDigest = sourceDigestOf(file);
-  if (named === sourceDigest && isInForce) return {};
-  if (!rulesOf(levels).loadedDigests) return named === sourceDigest ? {} : refuse(sourceDigest);
+  if (isInForce && named === sourceDigestOf(file)) return {};
 
-  const mayBeEarlier = isInForce || !rulesOf(parametersOf(current)).versionFiles;
   const modules = traceProgram(file, {
-    ...(!load && readingOf(proposal, mayBeEarlier)),
+    ...(!load && readingOf(proposal, isInForce)),
     execArgv: process.execArgv,
   });
   const digest = digestAt(levels, modules);
-  if (digest === named || (mayBeEarlier && hasDigest(modules, named))) return { modules };
-  return refuse(digest, adviceFor(proposal, modules, load || isVersionFile(file)));
+  if (digest === named || (isInForce && hasDigest(modules, named))) return { modules };
+  const advice = adviceFor(proposal, modules, load || isVersionFile(file));
+  return {
+    refusal: new Failure(
+      `not approved: ${file} has the digest ${digest}, and the change names ${named ?? "no digest"}${advice}`,
+    ),
+  };
 }
 
-function readingOf({ modules, next }: Proposal, mayBeEarlier: boolean): TraceOptions {
-  if (modules === undefined) return { mode: mayBeEarlier ? "guess" : "read" };
+function readingOf({ modules, next }: Proposal, isInForce: boolean): TraceOptions {
+  if (modules === undefined) return { mode: isInForce ? "guess" : "read" };
   const [own = [], previous] = modules;
   const follows = previous &&
     next?.service && { ...next.service, version: String(Number(next.service.version) - 1) };

@@ -50,13 +50,7 @@ export async function runChange(
   const run = await beginRun(options);
   const { survey, output } = run;
   const intent = { ...(await intentOf(survey)), owner: ownerIn(options) };
-  // Scripts for version 0.5.0 approve the founding program in a first change, and need that change's file.
-  const approvesFounding =
-    survey.epochs.length === 1 &&
-    survey.current.programDigest !== undefined &&
-    intent.type === "upgrade" &&
-    intent.sourceDigest !== undefined;
-  if (!approvesFounding && isInForce(survey.epochs, survey.current, intent)) return confirmInForce(run);
+  if (isInForce(survey.epochs, survey.current, intent)) return confirmInForce(run);
 
   // Without administrators the hosts approve, and --key names the administrator that the cluster gets.
   const hasNone = survey.current.administrators === undefined;
@@ -100,10 +94,6 @@ export function showDifference(
     ...describeUpgradeEffects(survey, proposal),
     ...more,
   ]);
-  if (survey.current.administrators !== undefined || survey.silent.length === 0) return;
-  note(
-    `no answer from ${nameReplicas(survey.silent)}: a replica that is down must get this version of Destiny before it starts again`,
-  );
 }
 
 /** Submits and watches a proposal that has its approvals, and otherwise writes it to a file. */

@@ -1,7 +1,7 @@
 import { readSignerCard } from "@destiny/node/configuration/signer-card";
 import type { SignerChoices } from "@destiny/operator/changes/signer-rules";
 import { requiredEvidenceOf } from "@destiny/operator/signers/required-evidence";
-import { type Command, Option } from "commander";
+import type { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { type EvidenceOptions, evidenceFilesOf, withEvidenceOptions } from "../signer/evidence-options.ts";
 
@@ -14,16 +14,10 @@ export interface SignerOptions extends EvidenceOptions {
 /** Adds the options of a command that may sign a change with a new signer. */
 export function withSignerOptions(command: Command): Command {
   command.option("--signer <file>", "the card of the new external signer, from the signer's machine");
-  return withEvidenceOptions(command)
-    .option(
-      "--allow-embedded-signer",
-      "accept a member without an external signer in a cluster that has them",
-    )
-    .addOption(
-      new Option("--allow-child-signer", "the former name of --allow-embedded-signer")
-        .implies({ allowEmbeddedSigner: true })
-        .hideHelp(),
-    );
+  return withEvidenceOptions(command).option(
+    "--allow-embedded-signer",
+    "accept a member without an external signer in a cluster that has them",
+  );
 }
 
 /** Reads the card that the options name, and verifies its evidence. */

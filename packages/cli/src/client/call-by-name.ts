@@ -5,10 +5,7 @@ import { encodeWrapped } from "@destiny/core/service/values/plain-data";
 import type { Call, Connection, DestinyError } from "destiny";
 import { hasCode } from "../cluster/use-connection.ts";
 
-/**
- * A result, and the version of the service whose form the result has. Clusters below feature level 4 name
- * none.
- */
+/** A result, and the version of the service whose form the result has. */
 export interface Answered {
   readonly result: Json;
   readonly version: string | undefined;

@@ -16,7 +16,7 @@ export async function askGateways<Result>(
   const late = setTimeout(() => done.abort(), TIMEOUT_MILLIS);
   const ask = async (url: string): Promise<ServiceFacts> => {
     const service = (await (await fetch(`${url}/call`, { signal: done.signal })).json()) as ServiceFacts;
-    if (!Array.isArray(service.functions)) throw new Error("the gateway is of an earlier version");
+    if (!Array.isArray(service.functions)) throw new Error("the gateway does not list the calls");
     return service;
   };
   try {

@@ -53,12 +53,6 @@ test("the boot epoch that most replicas report counts, and in a tie the newer on
   expect(bootEpochs(null, status(1), further)[0]).toBe(99);
 });
 
-test("replicas of released versions tell their own boot epoch, if that signer is admitted", () => {
-  const released = ({ signers: _, ...report }: StatusReport): StatusReport => report;
-  const stranger = released(status(1, { admittedWith: null }));
-  expect(bootEpochs(released(status(0)), stranger, null)).toEqual([70, null, null]);
-});
-
 test("signers that report T3 add a warning, and change nothing in what the cluster is said to survive", () => {
   const attested = (id: number): StatusReport => status(id, { trust: "T3" });
   expect(text(EXTERNAL, attested(0), status(1), attested(2))).toMatch(

@@ -46,7 +46,7 @@ export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport 
       member: memberOf(replica),
       external: replica.signer.external === true,
       kind: replica.signer.external ? "external" : "embedded",
-      bootEpoch: admittedBootEpoch(replica.id, present, own),
+      bootEpoch: admittedBootEpoch(replica.id, present),
       reportedTier: own?.trust ?? null,
       awaitedApproval: own?.awaitedApproval ?? null,
     };
@@ -65,16 +65,16 @@ export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport 
 /**
  * The boot epoch of a replica's admitted signer. A replica whose signer is lost does not run, so its peers'
  * reports are used. The most frequent value wins, and in a tie the value from the replica that has executed
- * more admissions. Replicas of released versions report only their own signer.
+ * more admissions.
  */
-function admittedBootEpoch(id: number, present: readonly StatusReport[], own?: StatusReport): number | null {
+function admittedBootEpoch(id: number, present: readonly StatusReport[]): number | null {
   const said = present
     .toSorted((a, b) => b.configuration - a.configuration)
     .flatMap(({ signers }) => signers?.[id]?.bootEpoch ?? []);
   const votes = new Map<number, number>();
   for (const value of said) votes.set(value, (votes.get(value) ?? 0) + 1);
   const [most] = [...votes].sort(([, a], [, b]) => b - a);
-  return most?.[0] ?? (own === undefined || own.admittedWith === null ? null : own.bootEpoch);
+  return most?.[0] ?? null;
 }
 
 /** What an operator should know or do about the signers now. Escapes text from replicas. */

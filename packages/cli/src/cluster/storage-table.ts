@@ -56,7 +56,7 @@ const OWNED = {
   share: "shareBytes",
 } as const;
 
-/** What each client holds; empty without shares, and below feature level 6. */
+/** What each client holds; empty without shares. */
 export function ownerTable(reports: readonly StatusReport[], genesis: Genesis): string {
   const quota = newestQuotaOf(reports);
   if (quota?.storage === undefined) return "";

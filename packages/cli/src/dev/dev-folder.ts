@@ -2,7 +2,6 @@ import { existsSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { USER_SIZES } from "@destiny/core/wire/clients/user-id";
 import { toHex } from "@destiny/core/wire/hex";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -13,7 +12,6 @@ import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { localSealingKey } from "@destiny/node/configuration/sealing-file";
 import { ignoreFolder } from "@destiny/node/files/git-ignore";
 import { toJsonText } from "@destiny/node/files/secret-file";
-import { parametersOf } from "@destiny/node/genesis/genesis";
 import { issuersOf } from "@destiny/node/genesis/issuers";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
@@ -99,10 +97,9 @@ export class DevFolder {
       await run("clients", "add", this.#list, "--named");
     const issuers = this.#issuerFiles();
     const missing = this.names.filter((name) => !issuers.has(name));
-    if (missing.length > 0 && rulesOf(parametersOf(genesis)).certifiedUsers)
-      await run("issuers", "add", ...this.writeIssuers(missing));
+    if (missing.length > 0) await run("issuers", "add", ...this.writeIssuers(missing));
     const without = this.names.filter((name) => !sealingKeysOf(genesis).has(name));
-    if (without.length === 0 || !rulesOf(parametersOf(genesis)).sealingKeys) return;
+    if (without.length === 0) return;
     const keys = await Promise.all(without.map((name) => localSealingKey(this.cluster, name)));
     await run("sealing-keys", "add", ...keys.map((key) => `${key.organisation}=${key.recipient}`));
   }

@@ -29,7 +29,7 @@ export interface DevOffer {
   /** A page gets these. `keys` has the seed of each organisation's listed key. */
   readonly forPage: { readonly cluster: object; readonly gateways: readonly string[]; readonly keys: object };
   readonly clusterFile: string;
-  /** By organisation. Empty below feature level 7. */
+  /** By organisation. */
   readonly issuerFiles: Readonly<Record<string, string>>;
   readonly pages: readonly string[];
 }
@@ -71,9 +71,7 @@ function signInRoutesOf(
 ): SignInRoutes {
   const file = issuerFiles[organisation];
   if (file === undefined)
-    throw signInRefused(
-      "Users need a cluster of feature level 7: run destiny upgrade, and start destiny dev again.",
-    );
+    throw signInRefused(`The cluster has no issuer for ${organisation}: start destiny dev again.`);
   const options = {
     provider: new MadeUpUsers(organisation, pages, () => askRoles(forPage.gateways)),
     issuer: () => issuerOf(file, clusterFile),

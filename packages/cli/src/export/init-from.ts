@@ -1,7 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import { parametersOf } from "@destiny/node/genesis/genesis";
 import { type RestoredCluster, type RestoreOptions, restoreCluster } from "@destiny/operator/export/restore";
 import { restoredKeyWarnings } from "@destiny/operator/export/restored-keys";
 import type { ClusterPlan, InitialCluster } from "@destiny/operator/init/init-cluster";
@@ -15,7 +14,6 @@ export interface FromOptions {
   readonly from: string;
   /** The `client.json` of the exported cluster. */
   readonly cluster?: string | undefined;
-  readonly newRevisions?: true | undefined;
   readonly access?: string | undefined;
   readonly json?: true | undefined;
 }
@@ -32,7 +30,6 @@ export async function initFrom(
     restoreCluster({
       file: options.from,
       ...origin,
-      newRevisions: options.newRevisions,
       plan,
       signal: interruption(),
       ...told,
@@ -43,7 +40,6 @@ export async function initFrom(
     note(
       "warning: the exported cluster had external signers, and the new one has none. To have them again, found it with destiny assemble --from.",
     );
-  warnOfRepeatedRevisions(made.genesis);
   const warnings = restoredKeyWarnings(made.from, made.genesis);
   for (const warning of warnings) note(`warning: ${warning}`);
   const { from, ...initial } = made;
@@ -52,15 +48,6 @@ export async function initFrom(
     ...initial,
     restored: { ...factsOfExport(from), checked: origin.cluster !== undefined, featureLevel, warnings },
   };
-}
-
-/** Warns if a cluster continues with the next revision of its export. */
-export function warnOfRepeatedRevisions({ start }: Genesis): void {
-  if (start === undefined || start.restoredAt !== undefined) return;
-  note(
-    "warning: the export is below feature level 4, so the new cluster repeats the revisions, fencing tokens and lease ids that the old cluster " +
-      "gave out after the export. If clients or other systems may still hold such numbers, make the cluster again with --new-revisions.",
-  );
 }
 
 /** Reads the file of `--cluster`. */
@@ -96,7 +83,5 @@ function describe({ from, genesis }: RestoredCluster, options: FromOptions): voi
 }
 
 function describeLevel(before: number, now: number): string {
-  if (now > before) return `raised from ${before} to ${now}`;
-  if (now === NEWEST_FEATURE_LEVEL) return `${now}`;
-  return `kept at ${now}, because a higher level runs the service under stricter rules: destiny upgrade raises the level`;
+  return now > before ? `raised from ${before} to ${now}` : `${now}`;
 }

@@ -5,14 +5,13 @@ import { interruption } from "../output/interruption.ts";
 
 /** The export that `--from` and `--cluster` name; undefined without `--from`. */
 export function exportChoiceOf(
-  { from, cluster, newRevisions, restoredAt }: Partial<FromOptions> & Pick<ExportChoice, "restoredAt">,
+  { from, cluster, restoredAt }: Partial<FromOptions> & Pick<ExportChoice, "restoredAt">,
   onProgress: OnProgress,
 ): ExportChoice | undefined {
   if (from === undefined) return undefined;
   return {
     file: from,
     ...readExportedCluster(cluster),
-    newRevisions,
     restoredAt,
     onProgress,
     signal: interruption(),

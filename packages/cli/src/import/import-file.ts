@@ -174,7 +174,7 @@ async function isComplete(
   if (saved?.cluster !== target.cluster) refuseOtherImport(progress, job?.fileId, target);
   if (saved?.choice === undefined) {
     if (job === undefined || job.fileId !== saved?.id) return false;
-    // This makes the notes that version 0.7.0 has not written.
+    // This makes the notes of imports that were begun without them.
     await new ImportRun(job, silent).knownRows({});
     return !options.repeatImported;
   }

@@ -67,10 +67,6 @@ export class ImportRun {
 
   async knownRows({ exceptRun, skipImported = false, isDryRun = false }: Comparison): Promise<KnownRows> {
     const { file, identity } = this.#job;
-    if (this.#around.target.note === undefined)
-      this.#around.reporter.line(
-        "below feature level 8, only rows that were imported from this folder are recognised",
-      );
     const matcher = new RowMatcher(file, identity);
     for await (const note of this.#notes.read(isDryRun)) {
       // A refused row has not run, even if an equal row of its import has.

@@ -1,7 +1,6 @@
 import { readFileSync } from "node:fs";
 import { sep } from "node:path";
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import { type BuiltVersion, buildVersion } from "@destiny/operator/local/build-version";
 import { programsIn, splitProgram } from "@destiny/runtime/program/version-file/succession";
 import { hasDigest } from "@destiny/runtime/program/version-file/version-digest";
@@ -10,7 +9,7 @@ import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { type Code, PACKAGES } from "./code.ts";
 import { mayLoadLater } from "./late-loading.ts";
 import { ownPackagesIn } from "./own-packages.ts";
-import { projectCopyOf } from "./released/project-copy.ts";
+import { projectCopyOf } from "./project-copy.ts";
 
 const VERSION_FILE = "version.json";
 
@@ -31,7 +30,6 @@ export async function chooseCode(
     files: new Map([[VERSION_FILE, bytes]]),
   });
   if (isVersionFile(program)) return withFile(readFileSync(program));
-  if (!rulesOf(parametersOf(epoch)).versionFiles) return projectCopyOf(project, program);
   const built = await buildVersion(program).catch((error: Error) => error);
   const cause = built instanceof Error ? built.message : obstacleOf(built, program, epoch);
   if (!(built instanceof Error) && cause === undefined) return withFile(Buffer.from(built.text));
@@ -42,7 +40,7 @@ export async function chooseCode(
 /** Why a replica that runs these sources might fail with their version file. */
 function obstacleOf(built: BuiltVersion, program: string, { programDigest }: Genesis): string | undefined {
   if (built.isOutsideRealm) return "the service runs outside its realm";
-  // That digest may be of feature level 4, under which only sources can run.
+  // An epoch may name the digest of the source files, under which only those can run.
   if (programDigest && !programsIn(built.modules).some((each) => hasDigest(each, programDigest)))
     return "that file would not contain the approved version";
   const late = splitProgram(modulesOf(program)()).own.find(

@@ -25,7 +25,6 @@ export interface TermsOptions extends FoundingOptions {
   readonly access?: string;
   readonly from?: string;
   readonly cluster?: string;
-  readonly newRevisions?: true;
   readonly restoredAt?: number;
   readonly pinProgram?: boolean;
 }
@@ -48,14 +47,6 @@ export function originClusterOption(): Option {
   return new Option(
     "--cluster <file>",
     "with --from: the newest client.json of the cluster that the export must be of; keys that are known to be removed later stay out",
-  );
-}
-
-/** `--new-revisions`: what the restore of an export of feature level 4 always does. */
-export function newRevisionsOption(): Option {
-  return new Option(
-    "--new-revisions",
-    "with --from: refuse old cursors and continue above old fencing tokens, also for a store below feature level 4",
   );
 }
 

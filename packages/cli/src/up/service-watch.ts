@@ -1,8 +1,6 @@
 import { resolve } from "node:path";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { rememberedProgram } from "@destiny/node/configuration/service-memory";
-import { parametersOf } from "@destiny/node/genesis/genesis";
 import { applyEdit } from "@destiny/operator/editing/apply-edit";
 import { SavedCodes, shareEdits } from "@destiny/operator/editing/saved-codes";
 import { SourceFiles } from "@destiny/operator/editing/source-files";
@@ -36,9 +34,9 @@ export class ServiceWatch {
       throw new UsageError(`--watch is for development, and needs all replicas in ${directory}`);
     const program = given ?? rememberedProgram(cluster.replicaDirectory(0));
     if (!program) throw noProgramError();
-    if (!rulesOf(parametersOf(genesis)).loadedDigests || genesis.service === undefined)
+    if (genesis.service === undefined)
       throw new UsageError(
-        "--watch needs feature level 5: start without it, and run destiny upgrade --features 5 --program FILE",
+        "--watch needs a cluster that names its service: start without it, and run destiny upgrade --program FILE",
       );
     this.#cluster = cluster;
     this.#say = say;

@@ -28,7 +28,6 @@ const Tender = z.object({
 });
 
 export const model = defineModel({
-  rules: "0.7",
   // Each organisation gives these roles to its own people.
   roles: ["buyer", "seller"],
   collections: { tenders: collection(Tender) },

@@ -5,9 +5,9 @@ import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import { faultsOfGenesis } from "../genesis/check-genesis.ts";
-import { needsUpgrade } from "../genesis/check-level.ts";
 import { memberOf } from "../genesis/epoch.ts";
 import { clusterOf, type Genesis, type GenesisReplica, parametersOf } from "../genesis/genesis.ts";
+import { causesForBridge } from "../genesis/older-data.ts";
 
 /** The public keys by which a description names a signer. */
 export type SignerKeys = Pick<SubsystemDescription, "bootEpoch" | "identityKey" | "shareKey">;
@@ -37,8 +37,8 @@ function flawOfFeatureLevel(present: Genesis, next: Genesis): string | null {
   const level = parametersOf(next).featureLevel;
   if (level > NEWEST_FEATURE_LEVEL)
     return `the description needs feature level ${level}, and this version of Destiny has ${NEWEST_FEATURE_LEVEL}`;
-  if (needsUpgrade(next))
-    return "a later epoch needs feature level 3 and the state as a tree: run destiny upgrade first";
+  const [cause] = causesForBridge({ epoch: next });
+  if (cause !== undefined) return `this version of Destiny cannot run the description, because ${cause.text}`;
   if (level < parametersOf(present).featureLevel)
     return `the description lowers the feature level to ${level}, at which the state cannot be read`;
   return null;

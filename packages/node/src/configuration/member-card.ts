@@ -26,7 +26,7 @@ export interface Organisation {
   readonly client: string;
   readonly auditor: string;
   readonly issuer?: string | undefined;
-  /** The key for which others seal values. Cards of versions before 0.8.0 have none. */
+  /** The key for which others seal values. Older cards have none. */
   readonly sealingKey?: string | undefined;
 }
 

@@ -82,7 +82,7 @@ export function checkAndRecordService(
     );
   }
   const running = expected ?? versions[0] ?? null;
-  // Data from the first release has no service record, so the service that created the data is unknown.
+  // Without a record, the service that created the data is unknown.
   if (expected === undefined && existsSync(dataPath(dataDirectory))) return;
   if (before !== undefined && isSameService(before.service, running) && before.program === program) return;
   try {

@@ -21,9 +21,7 @@ export function collectionRows(views: ReadonlyMap<string, CollectionView>, asked
   }
   if (index !== undefined) return indexRows(view, index, asked);
   if (view.hasTypedKeys) return takeRows(typedKeys(view, asked), limit, (each) => rowOf(view, each));
-  // Ranges ignore `after` below feature level 4, and bounds work at every level.
-  const bound = after !== undefined && (reverse ? { to: after } : { from: `${after}\0` });
-  return takeRows(view.collection.keys({ prefix, reverse, ...bound }) as Iterable<string>, limit, (each) =>
+  return takeRows(view.collection.keys({ prefix, reverse, after }) as Iterable<string>, limit, (each) =>
     rowOf(view, each),
   );
 }

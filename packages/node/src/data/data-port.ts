@@ -20,7 +20,7 @@ const HOST = "127.0.0.1";
 const CONNECTIONS_MAX = 16;
 const TIMEOUT_MILLIS = 10_000;
 const HEARTBEAT_MILLIS = 2_000;
-const NOT_RUNNING = "it does not run on this machine, or its version is below 0.5.0";
+const NOT_RUNNING = "it does not run on this machine";
 
 const QUESTION = z.strictObject({
   view: z.enum(DATA_VIEWS),

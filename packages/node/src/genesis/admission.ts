@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { type Genesis, type GenesisClientPolicy, parametersOf } from "./genesis.ts";
 import { issuersOf } from "./issuers.ts";
 import { quotaOf } from "./quota.ts";
@@ -37,7 +36,7 @@ export function checkRemovedClients(genesis: Genesis): void {
 
 /**
  * Whether the change to `next` alters clients, issuers, access rules, readers, owners, sealing keys or the
- * quota, and keeps the members and their program, in a cluster where such a change needs no particular member.
+ * quota, and keeps the members and their program. Such a change needs no particular member.
  * Results depend on this function. It ignores addresses, which may differ among the copies of a genesis.
  */
 export function isClientChange(current: Genesis, next: Genesis): boolean {
@@ -46,16 +45,7 @@ export function isClientChange(current: Genesis, next: Genesis): boolean {
     ...[genesis.service?.name, genesis.service?.version, genesis.programDigest],
     parametersOf(genesis).featureLevel,
   ];
-  return (
-    rulesOf(parametersOf(current)).clientChanges &&
-    isDeepStrictEqual(machinesOf(current), machinesOf(next)) &&
-    clientsOf(current) !== clientsOf(next)
-  );
-}
-
-/** Whether the epoch's feature level lets organisations join and leave as a whole. */
-export function knowsOwners(genesis: Genesis): boolean {
-  return rulesOf(parametersOf(genesis)).recordedOwners;
+  return isDeepStrictEqual(machinesOf(current), machinesOf(next)) && clientsOf(current) !== clientsOf(next);
 }
 
 /** A text that is equal for equal lists, issuers, names, rules, readers, owners, sealing keys and quotas. */

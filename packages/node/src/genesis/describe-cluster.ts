@@ -1,19 +1,24 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { withEarlier } from "@destiny/client/epochs/vouching";
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { reliesOnRealm } from "@destiny/core/parameters";
 import { VOUCHING_MEMBERS_MAX } from "@destiny/core/wire/clients/unanimous-reads";
 import { lastingOf } from "@destiny/core/wire/statement";
 import { faultsOfGenesis, provesReplies } from "./check-genesis.ts";
 import { administratorsOf } from "./epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "./genesis.ts";
 
-/** Extracts the part of a genesis that clients need, which is stored in `client.json`. */
+/** The first feature levels whose descriptions name the level, and the host keys. */
+const FIRST_LEVEL = { featureLevel: 4, hostKeys: 6 } as const;
+
+/**
+ * Extracts the part of a genesis that clients need, which is stored in `client.json`. A handover covers the
+ * encoding of the result, so the result for an epoch of any feature level must never change.
+ */
 export function describeCluster(genesis: Genesis): ClusterDescription {
   const proves = provesReplies(genesis);
   const faults = faultsOfGenesis(genesis);
-  const { featureLevel } = parametersOf(genesis);
-  const vouches = reliesOnRealm(parametersOf(genesis)) && faults.n <= VOUCHING_MEMBERS_MAX;
+  const { featureLevel, uncountedCollections } = parametersOf(genesis);
+  const vouches =
+    featureLevel >= FIRST_LEVEL.hostKeys && !uncountedCollections && faults.n <= VOUCHING_MEMBERS_MAX;
   return {
     ...lastingOf(preambleOf(genesis)),
     epoch: genesis.epoch ?? 0,
@@ -30,7 +35,7 @@ export function describeCluster(genesis: Genesis): ClusterDescription {
     ...(proves && faults.kind === "byzantine" && { checkpointScheme: genesis.schemes.commits }),
     ...(!proves && { handoverScheme: genesis.schemes.replies }),
     pipeline: genesis.parameters.pipeline,
-    ...(rulesOf({ featureLevel }).predecessors && { featureLevel }),
+    ...(featureLevel >= FIRST_LEVEL.featureLevel && { featureLevel }),
     ...(vouches && { hostKeys: genesis.replicas.map(({ hostKey }) => hostKey) }),
     ...(genesis.sealingKeys && { sealingKeys: genesis.sealingKeys }),
   };

@@ -1,7 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { type Genesis, type HistorySetting, parametersOf } from "./genesis.ts";
+import type { Genesis, HistorySetting } from "./genesis.ts";
 
 /** The most auditors of one epoch. */
 const AUDITORS_MAX = 256;
@@ -14,7 +13,7 @@ export function historyOf({ history }: Pick<Genesis, "history">): HistorySetting
   return history ?? { readers: "clients", auditors: [] };
 }
 
-/** The field `history` after a choice. The default is left out, so that earlier versions read the genesis. */
+/** The field `history` after a choice. The default is left out. */
 export function chooseHistory(choice: HistoryChoice = {}, before?: HistorySetting): Genesis["history"] {
   const kept = historyOf({ history: before });
   const { readers = kept.readers, auditors = kept.auditors } = choice;
@@ -22,13 +21,11 @@ export function chooseHistory(choice: HistoryChoice = {}, before?: HistorySettin
   return { readers, auditors: [...new Set(auditors)].sort() };
 }
 
-/** The field `auditorServers` with these entries. It is left out if it is empty, or unknown at the level. */
+/** The field `auditorServers` with these entries. It is left out if it is empty. */
 export function auditorServersFor(
-  genesis: Genesis,
   entries: readonly (readonly [auditor: string, member: number])[],
 ): Genesis["auditorServers"] {
-  const isKnown = rulesOf(parametersOf(genesis)).auditorServers;
-  return isKnown && entries.length > 0 ? Object.fromEntries(entries) : undefined;
+  return entries.length > 0 ? Object.fromEntries(entries) : undefined;
 }
 
 /** The auditors whose keys are not known to be on a member's server. */
@@ -88,8 +85,6 @@ function checkAuditorServers(genesis: Genesis): void {
   const { auditors } = historyOf(genesis);
   const members = genesis.replicas.map(({ member, id }) => member ?? id);
   const areKnown = entries.every(([key, member]) => auditors.includes(key) && members.includes(member));
-  if (areKnown && auditorServersFor(genesis, entries) !== undefined) return;
-  throw new ConfigurationError(
-    '"auditorServers" needs feature level 7, must name only auditors and members, and must not be empty',
-  );
+  if (areKnown && entries.length > 0) return;
+  throw new ConfigurationError('"auditorServers" must name only auditors and members, and must not be empty');
 }

@@ -1,9 +1,4 @@
 import { type Parameters, RETAINED_KINDS } from "@destiny/core/parameters";
-import {
-  configuredLimits,
-  hasStorageAccount,
-  type Limits,
-} from "@destiny/core/replica/state/retention/retention";
 
 /** The parameters that limit the size of the state. */
 export type Quota = Pick<
@@ -30,7 +25,7 @@ export function quotaOf({
   };
 }
 
-/** The parameters with `quota` in place of their limits. A retention ends the limits of an earlier level. */
+/** The parameters with `quota` in place of their limits. */
 export function withQuota(parameters: Parameters, quota: Quota): Parameters {
   const {
     quotaBytes: _q,
@@ -38,29 +33,10 @@ export function withQuota(parameters: Parameters, quota: Quota): Parameters {
     shareBytes: _e,
     shares: _s,
     retention: _r,
-    storageLevel,
     ...others
   } = parameters;
-  const next = { ...others, ...quotaOf(quota) };
-  if (storageLevel === undefined) return next;
-  return next.retention === undefined ? { ...next, storageLevel } : withEarlierRetentions(next);
+  return { ...others, ...quotaOf(quota) };
 }
 
-/** The kinds of stored bytes whose default retention is at most the quota, from feature level 6. */
+/** The kinds of stored bytes whose default retention is at most the quota. */
 export const KINDS_IN_QUOTA = ["events", "replies", "compacted"] as const;
-
-/** The retentions on ample disks, at any feature level. */
-export function retentionsOf(parameters: Partial<Parameters>): Limits {
-  return configuredLimits(
-    hasStorageAccount(parameters) ? parameters : { ...parameters, quotaBytes: undefined },
-  );
-}
-
-/** Adds the retentions of feature level 5 that the quota would lower. */
-export function withEarlierRetentions<Given extends Partial<Parameters>>(parameters: Given): Given {
-  const earlier = retentionsOf({ ...parameters, featureLevel: 5 });
-  const lowered = retentionsOf(parameters);
-  const kinds = KINDS_IN_QUOTA.filter((kind) => lowered[kind] < earlier[kind]);
-  const kept = Object.fromEntries(kinds.map((kind) => [kind, earlier[kind]]));
-  return { ...parameters, ...quotaOf({ retention: { ...parameters.retention, ...kept } }) };
-}

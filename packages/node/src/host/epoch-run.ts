@@ -4,7 +4,6 @@ import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
 import { Learner } from "@destiny/core/replica/machine/learner";
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
@@ -45,7 +44,7 @@ import type { LocalClients } from "./local-clients.ts";
 import { openRegistrar } from "./open-registrar.ts";
 import { withDescription } from "./setup/description-source.ts";
 import type { Disk } from "./setup/disk.ts";
-import { executionOptionsOf, hashOf, type KeysAndVerifier, openVerifier } from "./setup/from-genesis.ts";
+import { executionOptionsOf, type KeysAndVerifier, openVerifier, valueHash } from "./setup/from-genesis.ts";
 import type { HostOptions } from "./setup/host-options.ts";
 import { confirmSigner, refusalOfOldFolder } from "./setup/old-folder.ts";
 import { openClientServer } from "./setup/open-client-server.ts";
@@ -213,7 +212,6 @@ export class EpochRun {
       driver,
       hostSeed: configuration.secrets.hostSeed,
       attachments: replica instanceof Replica ? replica.attachments : undefined,
-      usesPacks: rulesOf(parametersOf(epoch)).packedAttachments,
       roomBytes: () => this.#diskWatch?.attachmentRoom,
     });
     if (!(replica instanceof Replica)) return;
@@ -382,10 +380,9 @@ export class EpochRun {
       recorder,
       threads: this.shared.threads,
       store: disk.store,
-      hash: hashOf(epoch),
+      hash: valueHash(),
       failed: fail,
       signerSharesLog: configuration.externalSigner === undefined,
-      separateCertificates: rulesOf(parametersOf(epoch)).separateCertificates,
       links: {
         send: (to, frame, traffic) => this.#mesh?.send(to, frame, traffic),
         broadcast: (frame, traffic, mayLinger) => this.#mesh?.broadcast(frame, traffic, mayLinger),

@@ -28,7 +28,7 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ],
   [
     "state_bytes",
-    "Size of the state that counts against its quota; NaN below feature level 5",
+    "Size of the state that counts against its quota",
     ({ quota }) => quota?.bytes ?? Number.NaN,
   ],
   [

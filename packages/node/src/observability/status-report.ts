@@ -157,13 +157,12 @@ export interface StatusReport
   readonly time?: TimeStatus;
   /** The collections whose conversions or indexes are unfinished. Absent before version 0.4.0. */
   readonly conversions?: readonly ConversionReport[];
-  /** The size of the state and its limits. Absent below feature level 5. */
+  /** The size of the state and its limits. */
   readonly quota?: QuotaStatus | undefined;
   /** The cache of the state. `hitRate` is from 0 to 1, or null before any access. Absent up to version 0.6.0. */
   readonly cache?: (CacheUsage & { readonly hitRate: number | null }) | undefined;
   /** Whether an unfinished import has closed the store. Absent up to version 0.5.0. */
   readonly importing?: boolean | undefined;
-  /** Absent below feature level 7. */
   readonly issuers?: readonly IssuerUsage[] | undefined;
   /** The disk of the data folder; null while unknown. Absent before version 0.5.0. */
   readonly disk?: DiskSpace | null;

@@ -7,15 +7,7 @@ import { renameDurably } from "@destiny/system/files/replace-file";
 import { blockOnDisk, makeFolder, syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
-import {
-  dataPath,
-  EARLIER_FORMATS,
-  FORMAT,
-  keyChecksum,
-  METADATA_KEYS,
-  nodesPath,
-  RANGES,
-} from "./file/layout.ts";
+import { dataPath, FORMAT, keyChecksum, METADATA_KEYS, nodesPath, RANGES } from "./file/layout.ts";
 import { openingError, withAdvice } from "./file/opening-errors.ts";
 import { SealedDatabase } from "./file/sealed-database.ts";
 import { accountAfter, type Change, type LogMark, type StoredAccount, unitOf } from "./file/unit.ts";
@@ -147,12 +139,15 @@ async function writeStore(path: string, identity: Identity, mark?: LogMark): Pro
 /** @throws ConfigurationError when the store in the directory is not this replica's */
 export function checkIdentity(database: SealedDatabase, dir: string, expected: Identity): void {
   const found = identityIn(database, dir);
-  const refuse = (what: string): never => {
-    throw new ConfigurationError(`The store in ${dir} ${what}. Give this replica its own directory.`);
-  };
-  if (found.format !== FORMAT && !EARLIER_FORMATS.includes(found.format)) {
-    refuse(
-      `has format ${found.format}, and this version of Destiny reads only formats ${EARLIER_FORMATS.join(", ")} and ${FORMAT}`,
+  if (found.format < FORMAT) {
+    throw new ConfigurationError(
+      `The store in ${dir} has format ${found.format}, and must be migrated before this version of Destiny can open it. ` +
+        "To see the steps, run destiny migrate --check with the replica's folder.",
+    );
+  }
+  if (found.format > FORMAT) {
+    throw new ConfigurationError(
+      `The store in ${dir} has format ${found.format}, which a later version of Destiny wrote. Install that version.`,
     );
   }
   if (found.cluster !== expected.cluster) {
@@ -162,7 +157,11 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
         `"identity": "${found.cluster}" to it.`,
     );
   }
-  if (found.replica !== expected.replica) refuse(`belongs to replica ${found.replica}`);
+  if (found.replica !== expected.replica) {
+    throw new ConfigurationError(
+      `The store in ${dir} belongs to replica ${found.replica}. Give this replica its own directory.`,
+    );
+  }
 }
 
 /** @throws ConfigurationError when the store has no identity record */

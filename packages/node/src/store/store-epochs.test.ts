@@ -181,21 +181,6 @@ test("a crash after any transaction leaves the old epoch whole or the new one", 
   expect([...seen]).toEqual([0, 1]);
 });
 
-test("a large checkpoint that replaces slot 0 is one transaction", async () => {
-  const store = await open();
-  store.saveCheckpoint(checkpoint(8, ["a", "b"]));
-  await store.beginEpoch(1);
-  failAfter(1);
-  const large = ["x".repeat(400_000), "y".repeat(400_000)];
-  store.saveCheckpoint(checkpoint(0, large));
-  await store.beginEpoch(1).catch(() => undefined);
-  await store.close();
-  vi.restoreAllMocks();
-  const again = await open();
-  expect([0, 1].map((index) => again.page(0, index)?.length)).toEqual([400_000, 400_000]);
-  await again.close();
-});
-
 test("a crash between the file and the log leaves the new epoch, and a file older than its log is refused", async () => {
   const store = await open();
   fill(store);

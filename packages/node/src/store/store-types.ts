@@ -1,6 +1,6 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import type { DamageListener, StoreFailure } from "./file/disk-health.ts";
+import type { LogMark } from "./file/unit.ts";
 import type { LogOptions } from "./log/durable-log.ts";
 
 /** Options of `Store.open`. */
@@ -15,11 +15,10 @@ export interface StoreOptions extends LogOptions {
   /** Called once for each file in which data for peers or followers cannot be read. The replica goes on. */
   readonly damaged?: DamageListener | undefined;
   /**
-   * Asks the signer what it remembers of this store: the newest mark of the log, or the newest records of a
-   * store of format 3 or 4. Called after the directory is locked. Without the answer, an old copy is not
-   * noticed.
+   * Asks the signer for the newest mark of the log that it remembers. Called after the directory is locked.
+   * Without the answer, an old copy is not noticed.
    */
-  readonly recall?: (() => Promise<readonly KeptRecord[] | undefined>) | undefined;
+  readonly recall?: (() => Promise<LogMark | undefined>) | undefined;
 }
 
 /** The limits that a store's disk sets at present, in bytes. */

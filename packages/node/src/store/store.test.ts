@@ -1,8 +1,8 @@
-import { cpSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { afterEach, beforeEach, expect, test } from "vitest";
 import { inspectStore } from "./inspection.ts";
 import { Store, type StoreOptions } from "./store.ts";
 
@@ -184,37 +184,6 @@ function manyPages(count: number, fill: number): { index: number; bytes: Uint8Ar
     bytes: Buffer.alloc(4_096, `${fill} ${index},`),
   }));
 }
-
-test("records do not wait for a large checkpoint, and a crash in its middle leaves the one before, and no trace", async () => {
-  const count = 2_000;
-  const common = { cut: [], meta: Buffer.alloc(0), pageCount: count };
-  const store = await open();
-  store.saveCheckpoint({ ...common, seq: 1, pages: manyPages(count, 1) });
-  store.retire([{ instance: 0, seq: 1 }]);
-  append(store, [1, 2]);
-  await store.whenDurable(store.barrier());
-  expect(store.loadCheckpoint()).toBeUndefined();
-  await vi.waitFor(() => expect(store.loadCheckpoint()?.seq).toBe(1), 60_000);
-
-  store.saveCheckpoint({ ...common, seq: 2, pages: manyPages(count, 2) });
-  append(store, [3]);
-  await store.whenDurable(store.barrier());
-  const crashed = mkdtempSync(join(tmpdir(), "store-crashed-"));
-  for (const name of ["data.mdb", "log"]) cpSync(join(dir, name), join(crashed, name), { recursive: true });
-  const again = await open({ dir: crashed });
-  expect(seqsIn(again).slice(-2)).toEqual([2, 3]);
-  const saved = again.loadCheckpoint();
-  expect([saved?.seq, Buffer.from(saved?.page(0) ?? []).toString("utf8", 0, 4)]).toEqual([1, "1 0,"]);
-  // The same slot again, with less to save: what was there of the first attempt is no part of it.
-  again.saveCheckpoint({ ...common, seq: 2, pages: manyPages(1, 3) });
-  await again.flush();
-  const second = again.loadCheckpoint();
-  const first = [0, 1].map((index) => Buffer.from(second?.page(index) ?? []).toString("utf8", 0, 4));
-  expect([second?.seq, ...first]).toEqual([2, "3 0,", "1 1,"]);
-  await close(again);
-  expect((await inspectStore(crashed)).damage).toEqual([]);
-  rmSync(crashed, { recursive: true });
-});
 
 test("a checkpoint that has to be first is durable before what is written after it", async () => {
   const store = await open();

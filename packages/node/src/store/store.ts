@@ -27,8 +27,6 @@ export type { StoreOptions };
  * for that write, which can be large. One busy client causes about two checkpoints a second.
  */
 const QUEUED_WRITES_MAX = 32;
-/** The same limit when the state is not a tree, so that each checkpoint carries its changed pages. */
-const QUEUED_PAGE_WRITES_MAX = 4;
 
 /**
  * The durable log and checkpoints of one replica. Records go into the append-only log. Checkpoints become
@@ -205,15 +203,14 @@ export class Store {
   /**
    * Replaces the checkpoint atomically: a crash leaves the old one, or the new one with all earlier writes.
    * Pages not given stay; pages from `pageCount` on are dropped. Checkpoints named in `kept` stay readable by
-   * {@link page}. The bytes must not change until they are durable. A large checkpoint is written in pieces,
+   * {@link page}. The bytes must not change until they are durable. A checkpoint waits for its nodes,
    * so later records can become durable before it, unless `first` is set.
    */
   saveCheckpoint(checkpoint: NewCheckpoint): void {
     const after = this.barrier();
     this.#durable.hurry(after);
     this.#writeQueue.push({ units: this.#saving(checkpoint, this.#auditLog?.beginSync() ?? 0), after });
-    const most = checkpoint.nodes === undefined ? QUEUED_PAGE_WRITES_MAX : QUEUED_WRITES_MAX;
-    this.#write(checkpoint.first === true || this.#writeQueue.length > most);
+    this.#write(checkpoint.first === true || this.#writeQueue.length > QUEUED_WRITES_MAX);
     if (checkpoint.first !== true) return;
     this.#log.hold();
     this.#whenStored(() => this.#log.release());

@@ -1,6 +1,6 @@
 import type { EpochChain, EpochEvidence } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
-import { OldEngineError, OtherCertificateError } from "@destiny/client/epochs/errors";
+import { OtherCertificateError } from "@destiny/client/epochs/errors";
 import { fetchEpochPage } from "@destiny/client/links/fetch-epochs";
 import { present } from "@destiny/core/kernel/invariant";
 import type { HostPort } from "@destiny/node/genesis/genesis";
@@ -17,8 +17,6 @@ export interface Machine {
 export interface Answer extends EpochEvidence {
   /** Null unless the machine has answered under its certificate. */
   readonly report: MachineReport | null;
-  /** Whether the machine runs a version of Destiny from before epochs were introduced. */
-  readonly isOldEngine: boolean;
 }
 
 /**
@@ -35,7 +33,7 @@ export async function askMachine(machine: Machine, after: number, signal?: Abort
   try {
     const { fingerprint } = machine.certificate;
     const { identity, handovers, report } = await fetchEpochPage(machine.client, { ...options, fingerprint });
-    return { identity, handovers, report, isOldEngine: false };
+    return { identity, handovers, report };
   } catch (error) {
     // If the machine at this address has another certificate, ask it anyway: it may have the handover that
     // replaced the expected certificate.
@@ -45,7 +43,7 @@ export async function askMachine(machine: Machine, after: number, signal?: Abort
         : null;
     signal?.throwIfAborted();
     const { identity, handovers = [] } = other ?? {};
-    return { identity, handovers, report: null, isOldEngine: error instanceof OldEngineError };
+    return { identity, handovers, report: null };
   } finally {
     clearTimeout(timer);
     signal?.removeEventListener("abort", stop);

@@ -3,11 +3,10 @@ import { setTimeout } from "node:timers/promises";
 import { openClient } from "@destiny/client/calls/open-client";
 import { encodeChange } from "@destiny/core/wire/members/change";
 import { isClientChange } from "@destiny/node/genesis/admission";
-import { needsUpgrade } from "@destiny/node/genesis/check-level";
 import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { ChangeError, oldEngineError } from "./change-error.ts";
+import { ChangeError } from "./change-error.ts";
 import { submitterSeed, updateClientFile } from "./cluster-folder.ts";
 import { checkReachable, isPending } from "./plan.ts";
 import { approvedChangeOf, type Proposal } from "./proposal.ts";
@@ -41,12 +40,6 @@ export async function checkNextMembers(
   const { next } = proposal;
   if (next === null || isPending(survey, proposal)) return;
   const round = await askPresentAndNextMembers(survey.current, next, signal);
-  // A version without epochs would execute the change as a malformed command, and its state would diverge.
-  // Such a version cannot run a cluster that needs no upgrade, so there the answer counts as silence.
-  const old = survey.current.replicas.filter(
-    ({ id, hostKey }) => round.answers[id]?.isOldEngine && proposal.required.includes(hostKey),
-  );
-  if (old.length > 0 && needsUpgrade(survey.current)) throw oldEngineError(old.map(memberOf));
   checkReachable(next, round.next, isClientChange(survey.current, next) ? [] : proposal.required);
 }
 

@@ -8,10 +8,10 @@ import { LIMITS } from "@destiny/core/wire/limits";
 import type { MultisigMember } from "@destiny/crypto/certificates/keys";
 import type { MemberCard } from "@destiny/node/configuration/member-card";
 import { protocolOfGenesis } from "@destiny/node/genesis/check-genesis";
-import { needsUpgrade } from "@destiny/node/genesis/check-level";
 import { encodeDescription } from "@destiny/node/genesis/description";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import { causesForBridge } from "@destiny/node/genesis/older-data";
 import { withQuota } from "@destiny/node/genesis/quota";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
@@ -46,11 +46,7 @@ export interface Basis {
  */
 export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: AdministratorKeys): Genesis {
   const current = present(basis.epochs.at(-1), "a cluster has an epoch");
-  if (intent.type !== "upgrade" && needsUpgrade(current)) {
-    throw new ConfigurationError(
-      "this cluster has the feature level or the flat state of an earlier version: run destiny upgrade first",
-    );
-  }
+  checkMigrated(current);
   checkOrganisations(basis.epochs, current, intent);
   const { start: _, ...kept } = intent.type === "upgrade" ? upgraded(current, intent) : current;
   const seats = nextSeats(basis, current, intent);
@@ -70,6 +66,16 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
   const auditors = nextAuditors(next, intent);
   const whole = withNextOrganisations(basis.epochs, current, { ...next, ...clients, ...auditors }, intent);
   return checkSize(parseGenesis(JSON.parse(JSON.stringify(whole))));
+}
+
+/** Throws {@link ConfigurationError} for an epoch that this version does not execute, and so cannot change. */
+export function checkMigrated(epoch: Genesis): void {
+  const causes = causesForBridge({ epoch }).map(({ text }) => text);
+  if (causes.length === 0) return;
+  throw new ConfigurationError(
+    `the cluster must be migrated before this version of Destiny can change it: ${causes.join("; ")}. ` +
+      "To see the steps, run destiny migrate --check with a replica's folder",
+  );
 }
 
 /** The position of a member. Throws {@link ConfigurationError} if the epoch has no such member. */

@@ -12,7 +12,7 @@ export function nextAuditors(next: Genesis, intent: Intent): Pick<Genesis, "hist
   const { history, servers } = intent.type === "history" ? intent : afterMemberChange(next, intent);
   const entries = Object.entries({ ...next.auditorServers, ...servers });
   const staying = entries.filter(([key]) => history?.auditors.includes(key));
-  return { history, auditorServers: auditorServersFor(next, staying) };
+  return { history, auditorServers: auditorServersFor(staying) };
 }
 
 function afterMemberChange(

@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { ANYONE } from "@destiny/node/genesis/access-rules";
 import { admissionTestOf, anyoneExcept } from "@destiny/node/genesis/admission";
 import { mergeNames, namesIn, withNames } from "@destiny/node/genesis/client-names";
@@ -11,7 +10,6 @@ import {
   type GenesisAccessRule,
   type GenesisClientPolicy,
   type IssuingKeys,
-  parametersOf,
 } from "@destiny/node/genesis/genesis";
 import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
 import { keysIn, keysOfKind, keysOver } from "@destiny/node/genesis/key-list";
@@ -133,15 +131,6 @@ function checkedRules(current: Genesis, rules: Clients["access"]): Clients["acce
   const unordered = (each: Clients["access"]) =>
     each?.map((rule) => ({ ...rule, clients: new Set(rule.clients) }));
   if (isDeepStrictEqual(unordered(rules), unordered(current.access))) return current.access;
-  // A replica of version 0.3.0 would keep rules that are dropped, and would stop at first rules that its program cannot take.
-  if (
-    (rules === undefined) !== (current.access === undefined) &&
-    !rulesOf(parametersOf(current)).clientChanges
-  ) {
-    throw new ConfigurationError(
-      "below feature level 4, access rules cannot be turned on or off: raise the level with destiny upgrade",
-    );
-  }
   const admits = admissionTestOf(current.admission);
   const outside = rules?.flatMap(({ clients }) => clients).find((key) => key !== ANYONE && !admits(key));
   if (outside === undefined) return rules;

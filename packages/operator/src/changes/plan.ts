@@ -2,12 +2,12 @@ import { isDeepStrictEqual } from "node:util";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { checkGenesis, faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
-import { needsUpgrade } from "@destiny/node/genesis/check-level";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { type Genesis, type GenesisReplica, parametersOf } from "@destiny/node/genesis/genesis";
+import { causesForBridge } from "@destiny/node/genesis/older-data";
 import { checkConfirmed, conflictsIn } from "./agreed-addresses.ts";
 import { ChangeError, lateCancellationError, nameReplicas } from "./change-error.ts";
-import { positionOf } from "./draft.ts";
+import { checkMigrated, positionOf } from "./draft.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
 import { seatsOf, withSeats } from "./seats.ts";
 import { checkKeptSigners, checkNewSigners, type SignerChoices } from "./signer-rules.ts";
@@ -91,9 +91,13 @@ export function checkProposal(survey: Survey, proposal: Proposal): void {
   checkUpToDate(survey, proposal);
   if (next === null) return;
 
+  checkMigrated(survey.current);
   checkGenesis(next);
   const isFitting =
-    next.identity === cluster && next.epoch === epoch && next.start === undefined && !needsUpgrade(next);
+    next.identity === cluster &&
+    next.epoch === epoch &&
+    next.start === undefined &&
+    causesForBridge({ epoch: next }).length === 0;
   const members = next.replicas.filter(({ hostKey }) => required.includes(hostKey));
   if (!isFitting || members.length !== required.length)
     throw new ConfigurationError("the change contradicts the description in it: draft it again");

@@ -37,10 +37,9 @@ export function isReportedSharing(
 export function reportedProgramOf(
   { programs }: Pick<Survey, "programs">,
   version: string,
-  kind: "programDigest" | "loadedDigest" = "programDigest",
 ): string | undefined {
   const digests = (programs ?? []).flatMap((program) =>
-    program.services.some((each) => each.version === version) ? (program[kind] ?? []) : [],
+    program.services.some((each) => each.version === version) ? (program.loadedDigest ?? []) : [],
   );
   const countOf = (digest: string): number => digests.filter((each) => each === digest).length;
   const [first, second] = [...new Set(digests)].sort((one, other) => countOf(other) - countOf(one));

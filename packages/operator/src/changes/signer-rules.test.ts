@@ -54,7 +54,7 @@ test("a member without an external signer enters only with the flag, and the dif
   expect(() => propose(survey, next, { signerCard, allowEmbeddedSigner: true })).toThrow(
     "brings in no external signer",
   );
-  const lines = describeDifference(survey.current, propose(survey, next, { allowChildSigner: true }));
+  const lines = describeDifference(survey.current, propose(survey, next, { allowEmbeddedSigner: true }));
   expect(lines[1]).toContain("WARNING: replica 0 has NO EXTERNAL SIGNER");
 });
 

@@ -19,8 +19,6 @@ export interface SignerChoices {
   readonly signerCard?: SignerCard | undefined;
   /** Whether a member without an external signer may enter a cluster that has such signers. */
   readonly allowEmbeddedSigner?: boolean | undefined;
-  /** @deprecated The former name of {@link allowEmbeddedSigner}. */
-  readonly allowChildSigner?: boolean | undefined;
 }
 
 /** Whether a member of this epoch has an external signer. */
@@ -33,7 +31,7 @@ export function hasExternalSigners({ replicas }: Genesis): boolean {
  * no proof, because a host can write the card and mark keys of its own as external.
  */
 export function checkNewSigners(known: KnownSigners, next: Genesis | null, choices: SignerChoices): void {
-  const { signerCard: card, allowChildSigner, allowEmbeddedSigner = allowChildSigner } = choices;
+  const { signerCard: card, allowEmbeddedSigner } = choices;
   const current = newestOf(known);
   const isNew = ({ hostKey }: Seat): boolean => current.replicas.every((old) => old.hostKey !== hostKey);
   const entering = next === null ? [] : seatsOf(next).filter(isNew);

@@ -19,7 +19,7 @@ import { VerifiedEpochs } from "@destiny/node/genesis/verified-epochs";
 import { isThere } from "@destiny/system/files/read-text";
 import { type AddressConflict, agreeOnAddresses } from "./agreed-addresses.ts";
 import { type Answer, agreeingReports, askMachine, extendChain, type Machine } from "./ask-machine.ts";
-import { ChangeError, nameReplicas, oldEngineError } from "./change-error.ts";
+import { ChangeError, nameReplicas } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
 import { type Proposal, proposalOf } from "./proposal.ts";
 
@@ -59,7 +59,6 @@ export interface Survey extends Basis {
     | "loadedDigest"
     | "effects"
     | "outsideRealm"
-    | "beforeRealm"
     | "sharingGlobals"
     | "unreadyForRaise"
   > & { readonly member?: number })[];
@@ -138,7 +137,7 @@ export function readLocalGenesis(clientFile: string, known: ClusterDescription):
  */
 export function genesisFromAnswers(known: ClusterDescription, answers: readonly Answer[]): Genesis {
   const identities = answers.flatMap(({ identity }) => identity ?? []);
-  if (identities.length === 0) throw noAnswerError(answers);
+  if (identities.length === 0) throw noAnswerError();
   const identity = identities.find((bytes) => digestOf(bytes) === known.cluster);
   if (identity === undefined) {
     throw new ChangeError(
@@ -159,7 +158,7 @@ async function reachKnownEpoch(
   known: ClusterDescription,
   { first, signal }: { readonly first: readonly Answer[]; readonly signal: AbortSignal | undefined },
 ): Promise<void> {
-  if (first.every(({ identity }) => identity === undefined)) throw noAnswerError(first);
+  if (first.every(({ identity }) => identity === undefined)) throw noAnswerError();
   for (let after = chain.epoch; after < (known.epoch ?? 0); after = chain.epoch) {
     await extendChain(
       chain,
@@ -172,14 +171,7 @@ async function reachKnownEpoch(
   }
 }
 
-/** The numbers of the members that answer as a version without epochs. Such a cluster is in epoch 0. */
-function oldMembersOf(answers: readonly Answer[]): number[] {
-  return answers.flatMap(({ isOldEngine }, member) => (isOldEngine ? member : []));
-}
-
-function noAnswerError(answers: readonly Answer[]): ChangeError {
-  const old = oldMembersOf(answers);
-  if (old.length > 0) return oldEngineError(old);
+function noAnswerError(): ChangeError {
   return new ChangeError("no replica answers at the addresses in client.json: is the cluster running?");
 }
 
@@ -194,12 +186,8 @@ function silentMembersOf({ replicas }: Genesis, answers: readonly Answer[]): num
 function checkMayRetry(current: Genesis, answers: readonly Answer[], attempt: number): void {
   const { oneCorrect, n } = faultsOfGenesis(current);
   const silent = silentMembersOf(current, answers);
-  if (n - silent.length < oneCorrect) {
-    const old = current.epoch === undefined ? oldMembersOf(answers) : [];
-    throw old.length > 0
-      ? oldEngineError(old)
-      : new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
-  }
+  if (n - silent.length < oneCorrect)
+    throw new ChangeError(`too few replicas answer: start ${nameReplicas(silent)}`);
   if (attempt < ATTEMPTS_MAX) return;
   throw new ChangeError(
     `no ${oneCorrect} replicas report the same members and the same pending change: see destiny status`,

@@ -28,7 +28,6 @@ const REMOVALS: Record<KeyKind, Removal | null> = {
       genesis.history,
     ),
     auditorServers: auditorServersFor(
-      genesis,
       Object.entries(genesis.auditorServers ?? {}).filter(([key]) => !keys.has(key)),
     ),
   }),

@@ -205,7 +205,6 @@ export class SourceFiles {
     path.split(PACKAGES_FOLDER).length <= this.#realEntry.split(PACKAGES_FOLDER).length;
 }
 
-/** The digest is that of feature level 5, from which on a cluster can be watched. */
 function savedCodeOf(modules: readonly ProgramModule[], allModules = modules): SavedCode {
   const digest = digestOfModules(allModules);
   return { digest, named: digest, modules, allModules };

@@ -130,12 +130,6 @@ function refusalError(answer: number | undefined): SourceError {
           "or a replica's replica.key if the cluster has no administrators",
         true,
       );
-    case Answer.NoTree:
-      return new SourceError(
-        "the cluster keeps its state in the format of version 0.1.0: run destiny upgrade first, " +
-          "or stop one replica and export its folder with --config",
-        true,
-      );
     case Answer.Busy:
       return new SourceError("it is busy with other exports");
     case Answer.NoCheckpoint:

@@ -1,7 +1,6 @@
 import { dirname, resolve } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
@@ -124,10 +123,10 @@ async function chooseContent(
 function certifiedContent(configuration: ReplicaConfiguration, store: Store): ExportContent {
   const { genesis, directory } = configuration;
   const anchor = anchorIn(store);
-  const tree = anchor === null || anchor.pageCount === TREE_LEAVES ? treeIn(store, anchor?.seq ?? 0) : null;
+  const tree = treeIn(store, anchor?.seq ?? 0);
   if (tree === null || (anchor === null && digestOfTree(tree) !== firstStateOf(genesis))) {
     throw new ConfigurationError(
-      `${directory} has no stable checkpoint whose state is a tree: leave out --certified to export what the replica has`,
+      `${directory} has no stable checkpoint: leave out --certified to export what the replica has`,
     );
   }
   const slot = epochOf(genesis).slotsBefore + (anchor?.seq ?? 0);

@@ -2,7 +2,6 @@
 // is repeated at the end of the file, so that the versions can be read without the state.
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
@@ -25,10 +24,12 @@ export const MAGIC_WITH_VERSIONS: Uint8Array = Buffer.from(`${FORMAT_NAME}2\n`);
 export const MAGIC_WITH_ATTACHMENTS: Uint8Array = Buffer.from(`${FORMAT_NAME}3\n`);
 const NAME_BYTES_MAX = 64;
 const FILES_MAX = 65_536;
+/** The last feature level whose exports have the uploads that no command has taken. */
+const UPLOADS_LEVEL_MAX = 8;
 
 /** Whether the export of a state has the bytes of the uploads that no command has taken. */
 export function hasUploads({ genesis }: ExportHead): boolean {
-  return !rulesOf(parametersOf(genesis)).uploadsEndAtRestore;
+  return parametersOf(genesis).featureLevel <= UPLOADS_LEVEL_MAX;
 }
 
 /** The texts of version files, by their kept names. */
@@ -40,10 +41,9 @@ export interface VersionSupply {
   readonly log?: ((line: string) => void) | undefined;
 }
 
-/** The version files for an export, the newest first. None at a level whose exports earlier releases must read. */
+/** The version files for an export, the newest first. */
 export async function collectVersions(head: ExportHead, supply: VersionSupply): Promise<VersionTexts> {
   const texts = new Map<string, string>();
-  if (!rulesOf(parametersOf(head.genesis)).versionFiles) return texts;
   let bytes = DIGEST_BYTES;
   for (const [name, epoch] of [...keptNamesOf(head.epochs)].reverse().slice(0, FILES_MAX)) {
     const text = await supply.textOf(epoch);

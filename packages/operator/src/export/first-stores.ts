@@ -26,8 +26,6 @@ type ReadTree = (sink: NodeSink, pace: () => Promise<void>, attachments?: Attach
 /** The first state of a cluster. */
 export interface TreeSource {
   readonly read: ReadTree;
-  /** Whether small attachments share files at the state's feature level. */
-  readonly usesPacks: () => boolean;
 }
 
 /**
@@ -45,7 +43,7 @@ export async function writeFirstStores(
     others.map(async (dir, index) => {
       await copyStore(first, dir, opening.identityOf(cluster, index + 1));
       const from = new AttachmentFiles(first);
-      const to = new AttachmentFiles(dir, source);
+      const to = new AttachmentFiles(dir);
       for (const name of names) await to.write(name.id, from.pieces(name));
     }),
   );
@@ -75,7 +73,7 @@ export async function writeFirstStore(
       store.nodes.write(last, record);
       return last;
     };
-    const files = new AttachmentFiles(dir, source);
+    const files = new AttachmentFiles(dir);
     const names = [] as ObjectName[];
     const pace = (): Promise<void> => until(() => store.statistics().pendingBytes <= WAITING_BYTES_MAX);
     await source.read(sink, pace, (name, pieces) => {

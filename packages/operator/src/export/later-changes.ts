@@ -84,7 +84,7 @@ async function extend(
  * administrators, certificates and sealing keys, and no clients.
  */
 function absentFrom(cluster: ClusterDescription, last: Genesis): string[] {
-  // A library before 0.8.0 saves the file without sealing keys.
+  // A saved file may lack the sealing keys.
   if (cluster.sealingKeys === undefined) return [];
   const certificates = cluster.replicas.map(({ fingerprint }) => fingerprint);
   const shown = new Set([...certificates, ...(cluster.administrators?.keys ?? [])]);

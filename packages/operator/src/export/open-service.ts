@@ -1,7 +1,6 @@
 import { resolve } from "node:path";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import { interceptReplicaProgram } from "@destiny/node/process/replica-program";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { hardenWhenShared, prepareForProgram } from "@destiny/runtime/execution/guard-process";
@@ -41,7 +40,7 @@ export async function openService(
   if (program && loaded) await noteModules(loaded, modulesOf(program));
   const served = () => interceptReplicaProgram(loaded);
   const inspected =
-    program && loaded && directory && (genesis.programDigest || rulesOf(parametersOf(genesis)).loadedDigests)
+    program && loaded && directory
       ? await inspectProgram({ file: resolve(program), program: loaded, directory, mayDiffer: false, served })
       : undefined;
   // An export must also work when the approved program is lost.

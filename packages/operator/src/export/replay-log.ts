@@ -19,11 +19,10 @@ import { epochOf, firstStateOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { FrameCache } from "@destiny/node/host/driver/frames";
 import { MessageLog } from "@destiny/node/host/driver/message-log";
-import { anchorIn } from "@destiny/node/host/export/stored-state";
 import type { StoredTree } from "@destiny/node/host/export/tree-frames";
 import { ReplayCheck } from "@destiny/node/host/replay/replay-check";
 import { StateChecksums } from "@destiny/node/host/replay/state-checksums";
-import { executionOptionsOf, hashOf, openVerifier } from "@destiny/node/host/setup/from-genesis";
+import { executionOptionsOf, openVerifier, valueHash } from "@destiny/node/host/setup/from-genesis";
 import { identitiesWithoutSigner } from "@destiny/node/host/setup/subsystems";
 import { ResultLog } from "@destiny/node/store/log/result-log";
 import type { Store } from "@destiny/node/store/store";
@@ -56,11 +55,8 @@ export async function replayLog(
   const results = new ResultLog(dir, () => slotsBefore + (saved?.seq ?? 0));
   const checksums = new StateChecksums(service);
   const check = new ReplayCheck({ log: results, checksums, accept: refuseDifference });
-  // Checkpoints up to this slot exist already, so the replay must compute them in their original format.
-  // Later ones are trees.
-  const known = Math.max(saved?.seq ?? 0, anchorIn(store)?.seq ?? 0);
   let slot = 0;
-  const lone = new LoneReplica(genesis, store, known, {
+  const lone = new LoneReplica(genesis, store, {
     self: id,
     service: checksums.service,
     convert,
@@ -89,19 +85,15 @@ export async function replayLog(
  */
 class LoneReplica {
   readonly replica: Replica;
-  readonly #treeFrom: number;
   #superior: OrdererSuperior | undefined;
   #savedCheckpoint: SavedCheckpoint | undefined;
 
   constructor(
     genesis: Genesis,
     { nodes }: Store,
-    known: number,
     options: Pick<ReplicaOptions, "self" | "service" | "convert" | "onResults">,
   ) {
     const { ordering, replies } = protocolOfGenesis(genesis);
-    const execution = executionOptionsOf(genesis);
-    this.#treeFrom = Math.min(execution.parameters.treeFrom ?? Number.POSITIVE_INFINITY, known + 1);
     const create: OrderingProtocol["create"] = (context) => {
       this.#superior = context.superior;
       return ordering.create(context);
@@ -110,12 +102,11 @@ class LoneReplica {
       if (effect.type === "save-checkpoint") this.#savedCheckpoint = effect.checkpoint;
     };
     this.replica = new Replica({
-      ...execution,
+      ...executionOptionsOf(genesis),
       ...options,
       replies,
       ordering: { ...ordering, create },
       outbox: { push, nodes },
-      parameters: { ...execution.parameters, treeFrom: this.#treeFrom },
       identities: identitiesWithoutSigner(genesis),
     });
   }
@@ -125,7 +116,7 @@ class LoneReplica {
    * no real checkpoint has. Returns the node number of the tree's root.
    */
   seal(): number {
-    const seq = Math.max(this.#treeFrom, this.replica.status().executed) + UNREACHED_SLOTS;
+    const seq = this.replica.status().executed + UNREACHED_SLOTS;
     present(this.#superior, "an ordering").checkpoint(seq, new Uint8Array(0));
     while (this.#savedCheckpoint?.seq !== seq) this.replica.expire(ROOT, TAKING_TIMER);
     const [, record] = this.#savedCheckpoint.pages;
@@ -159,7 +150,7 @@ async function recover(replica: Replica, genesis: Genesis, store: Store): Promis
   const signatures = new SignatureVerifier(openEd25519());
   try {
     const { verifier } = await openVerifier(genesis, backend, signatures);
-    for (const record of new MessageLog(store, new FrameCache(), false, hashOf(genesis)).records()) {
+    for (const record of new MessageLog(store, new FrameCache(), valueHash()).records()) {
       const checks = replica.checks(record.instance, record.message) ?? [];
       applyVerdicts(checks, await verifier.verifyClients(checks));
       replica.recover(record);

@@ -1,17 +1,17 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { type Parameters, versionLevelOf } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
-import { hasStorageAccount } from "@destiny/core/replica/state/retention/retention";
+import { configuredLimits } from "@destiny/core/replica/state/retention/retention";
 import type { Organisation } from "@destiny/core/replica/state/users/organisations";
 import { toHex } from "@destiny/core/wire/hex";
 import { mergeNames } from "@destiny/node/genesis/client-names";
 import { clusterOf, type Genesis, type GenesisAccessRule, parametersOf } from "@destiny/node/genesis/genesis";
 import { auditorsWithoutServer, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
 import { keysIn, keysOfKind } from "@destiny/node/genesis/key-list";
-import { quotaOf, withEarlierRetentions } from "@destiny/node/genesis/quota";
+import { KINDS_IN_QUOTA, quotaOf } from "@destiny/node/genesis/quota";
 import { ExportError } from "@destiny/node/host/export/format";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
@@ -32,6 +32,9 @@ import { type LaterEpochs, laterEpochsOf, withLaterChanges } from "./later-chang
 /** How far an agreed time of a restore may lie before and after this machine's clock. */
 const AGREED_TIME_MILLIS = { before: 7 * 86_400_000, after: 300_000 } as const;
 
+/** The first feature level at which a quota lowers the default retentions. */
+const LIMITED_RETENTIONS_LEVEL = 6;
+
 /** How an export is restored. */
 export interface RestoreOptions {
   readonly file: string;
@@ -39,12 +42,10 @@ export interface RestoreOptions {
   readonly cluster?: ClusterDescription | undefined;
   /** The folder of that cluster's `client.json`, which may have the epochs after the export. */
   readonly clusterFolder?: string | undefined;
-  /** Whether a store below feature level 4 also continues above all earlier revisions. */
-  readonly newRevisions?: boolean | undefined;
   /** The time of the restore that the founders have agreed on; this machine's clock if absent. */
   readonly restoredAt?: number | undefined;
   /**
-   * The new cluster. The service, the founding data and the feature level come
+   * The new cluster. It has the newest feature level. The service and the founding data come
    * from the export. So do the name, the admitted clients and the access rules, unless the plan has them.
    */
   readonly plan: ClusterPlan;
@@ -108,22 +109,12 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
   };
   return {
     from: { ...from, issuers, later: await laterEpochsOf(from, cluster, options.clusterFolder) },
-    at:
-      keepsRevisions(from.genesis) && !options.newRevisions
-        ? at
-        : { ...at, restoredAt: timeOfRestore(options.restoredAt) },
+    at: { ...at, restoredAt: timeOfRestore(options.restoredAt) },
     source: {
       read: (sink, pace, attachmentSink) =>
         readExportFile(file, { onHead, onIssuers, sink, attachmentSink, pace, onProgress, signal }),
-      usesPacks: () => rulesOf(parametersOf(from.genesis)).packedAttachments,
     },
   };
-}
-
-/** Programs of version 0.3.0 may watch a restored store from a revision of the export. */
-function keepsRevisions(old: Genesis): boolean {
-  const isStore = old.service === undefined || isSameService(old.service, KEY_VALUE);
-  return isStore && !rulesOf(parametersOf(old)).newRevisionsAtRestore;
 }
 
 function timeOfRestore(agreed: number | undefined): number {
@@ -208,8 +199,23 @@ function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
     // The old cluster's servers are no members of the new one.
     history: chooseHistory(plan.history, { ...historyOf(old), auditors: auditorsWithoutServer(old) }),
     removedClients: excludedAfter(old),
-    parameters: hasStorageAccount(old.parameters) ? parameters : withEarlierRetentions(parameters),
+    parameters: limitsRetentions(old) ? parameters : withFullRetentions(parameters),
   };
+}
+
+/** Whether an epoch's quota lowers its default retentions. */
+function limitsRetentions(epoch: Genesis): boolean {
+  const { storageLevel, featureLevel } = parametersOf(epoch);
+  return (storageLevel ?? featureLevel) >= LIMITED_RETENTIONS_LEVEL;
+}
+
+/** Names each retention that the quota would lower, so that the new cluster deletes nothing of the export. */
+function withFullRetentions(parameters: Partial<Parameters>): Partial<Parameters> {
+  const full = configuredLimits({ ...parameters, quotaBytes: undefined });
+  const lowered = configuredLimits(parameters);
+  const kinds = KINDS_IN_QUOTA.filter((kind) => lowered[kind] < full[kind]);
+  const kept = Object.fromEntries(kinds.map((kind) => [kind, full[kind]]));
+  return { ...parameters, ...quotaOf({ retention: { ...parameters.retention, ...kept } }) };
 }
 
 /**

@@ -5,10 +5,10 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
 import { dataPath } from "@destiny/node/store/file/layout";
+import type { LogMark } from "@destiny/node/store/file/unit";
 import { OldStore } from "@destiny/node/store/open-log";
 import { Store } from "@destiny/node/store/store";
-import type { KeptRecord } from "@destiny/signer/journal/kept-records";
-import { hasSignerRun, recallRecords } from "../offline/stopped-signer.ts";
+import { hasSignerRun, recallMark } from "../offline/stopped-signer.ts";
 
 /** Files of a data folder that an export does not need, or reads in place. */
 const UNNEEDED_FILES = /^(audit-\d+\.log|lock|data\.mdb-lock|compacting|attachments|found|spare)$/;
@@ -35,7 +35,7 @@ export async function withStoreCopy<T>(
   const remove = (): void => rmSync(dir, { recursive: true, force: true });
   process.once("exit", remove);
   try {
-    const kept = await whileStopped(dataDirectory, () => {
+    const mark = await whileStopped(dataDirectory, () => {
       const filter = (path: string): boolean =>
         path === dataDirectory || !UNNEEDED_FILES.test(basename(path));
       const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter };
@@ -50,9 +50,9 @@ export async function withStoreCopy<T>(
       historyBytesMax: limits.historyBytesMax,
       failed: () => undefined, // Nothing has to become durable, and what cannot be read throws.
     };
-    const store = await Store.open({ ...options, recall: async () => kept }).catch((error: unknown) => {
-      // The store is older than the external signer's records, as a restored backup is. Open the store
-      // without those records.
+    const store = await Store.open({ ...options, recall: async () => mark }).catch((error: unknown) => {
+      // The store is older than the external signer's mark, as a restored backup is. Open the store
+      // without that mark.
       if (!(error instanceof OldStore) || configuration.externalSigner === undefined) throw error;
       log(`${dataDirectory} is an old copy: the export lacks what the replica has executed since`);
       return Store.open(options);
@@ -91,17 +91,14 @@ async function whileStopped<T>(dataDirectory: string, work: () => Promise<T>): P
   }
 }
 
-/**
- * After a crash of a version before 0.4.0, the newest records of the log are only in the signer's journal.
- */
+/** The signer's mark shows whether the store is an old copy. */
 async function rememberedBySigner(
   configuration: ReplicaConfiguration,
   log: (line: string) => void,
-): Promise<readonly KeptRecord[] | undefined> {
-  const warn = (why: string): undefined =>
-    void log(`${why}: the export may be of an old copy of the store, or lack its last second`);
+): Promise<LogMark | undefined> {
+  const warn = (why: string): undefined => void log(`${why}: the export may be of an old copy of the store`);
   try {
-    if (hasSignerRun(configuration)) return await recallRecords(configuration);
+    if (hasSignerRun(configuration)) return await recallMark(configuration);
     return warn("the signer is missing, or has never run with this data");
   } catch (error) {
     if (error instanceof ConfigurationError) return warn(`the signer was not asked (${error.message})`);

@@ -119,7 +119,6 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
   const genesis = withSeats(withoutMembers, seats);
   const access = plan.access && resolveAccessRules(plan.access, genesis, refuseDefaultClient);
   const auditorServers = auditorServersFor(
-    genesis,
     founders.flatMap(({ organisation, seat }) =>
       organisation ? [[organisation.auditor, seat.member] as const] : [],
     ),

@@ -2,10 +2,9 @@
 
 import { type SealingKey, sealingKeysOf } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import type { Organisation } from "@destiny/node/configuration/member-card";
 import { collectNames, quoteName } from "@destiny/node/genesis/client-names";
-import { type Genesis, type IssuingKeys, parametersOf } from "@destiny/node/genesis/genesis";
+import type { Genesis, IssuingKeys } from "@destiny/node/genesis/genesis";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { collectIssuers, issuersOf } from "@destiny/node/genesis/issuers";
 import { type KeyKind, keysIn, type ListedKey } from "@destiny/node/genesis/key-list";
@@ -29,20 +28,13 @@ export function withOrganisations<Terms extends ClusterTerms>(
   if (organisations.length === 0) return terms;
   checkSeparate(founders);
   const { admission = [], clientNames = {}, history } = terms;
-  const { featureLevel = NEWEST_FEATURE_LEVEL } = terms.parameters ?? {};
   const names = organisations.map(({ client, name }) => [client, name] as const);
   return {
     ...terms,
     admission: admission === "anyone" ? admission : [...admission, ...names.map(([client]) => client)],
     clientNames: collectNames([...Object.entries(clientNames), ...names]),
-    issuers: {
-      ...terms.issuers,
-      ...(rulesOf({ featureLevel }).certifiedUsers && issuersIn(founders, given)),
-    },
-    sealingKeys: mergeSealingKeys(
-      terms.sealingKeys,
-      rulesOf({ featureLevel }).sealingKeys ? sealingKeysIn(organisations) : [],
-    ),
+    issuers: { ...terms.issuers, ...issuersIn(founders, given) },
+    sealingKeys: mergeSealingKeys(terms.sealingKeys, sealingKeysIn(organisations)),
     history: {
       readers: history?.readers ?? "auditors",
       auditors: [...(history?.auditors ?? []), ...organisations.map(({ auditor }) => auditor)],
@@ -76,18 +68,15 @@ export function missingFields(
   const { admission } = genesis;
   const isAdmitted =
     admission.type === "list" ? admission.clients.includes(client) : !admission.removed?.includes(client);
-  const rules = rulesOf(parametersOf(genesis));
-  const hasIssuer =
-    issuer === undefined || !rules.certifiedUsers || issuersOf(admission).get(name) === issuer;
-  const server = rules.auditorServers ? member : undefined;
+  const hasIssuer = issuer === undefined || issuersOf(admission).get(name) === issuer;
   const hasAuditor =
-    historyOf(genesis).auditors.includes(auditor) && genesis.auditorServers?.[auditor] === server;
+    historyOf(genesis).auditors.includes(auditor) && genesis.auditorServers?.[auditor] === member;
   const has = {
     name: admission.names?.[client] === name,
     client: isAdmitted,
     auditor: hasAuditor,
     issuer: hasIssuer,
-    "sealing key": !sealingKey || !rules.sealingKeys || sealingKeysOf(genesis).get(name) === sealingKey,
+    "sealing key": !sealingKey || sealingKeysOf(genesis).get(name) === sealingKey,
   };
   return Object.entries(has).flatMap(([field, isThere]) => (isThere ? [] : field));
 }
@@ -126,7 +115,6 @@ export function keysOfOrganisations(genesis: Genesis, founders: readonly Founder
 /** Warnings about keys that can act as an organisation, or read its commands, and that no card names. */
 export function rightsBeyondCards(genesis: Genesis, founders: readonly Founder[]): string[] {
   const organisations = founders.flatMap(({ organisation }) => organisation ?? []);
-  const { level, certifiedUsers } = rulesOf(parametersOf(genesis));
   const { names = {} } = genesis.admission;
   const warnings = keysOfOrganisations(genesis, founders).flatMap(({ kind, key, owner = "" }) => {
     const name = names[key] ?? owner;
@@ -136,10 +124,6 @@ export function rightsBeyondCards(genesis: Genesis, founders: readonly Founder[]
     const onCard: Partial<Record<KeyKind, string | undefined>> = { ...card, sealing: card?.sealingKey };
     return onCard[kind] === key ? [] : (BEYOND_CARDS[kind]?.(key, quoteName(name), card !== undefined) ?? []);
   });
-  if (!certifiedUsers && organisations.some(({ issuer }) => issuer !== undefined))
-    warnings.push(
-      `The cards' issuers are left out at feature level ${level}: add them after destiny upgrade.`,
-    );
   if (organisations.length > 0 && historyOf(genesis).readers === "clients")
     warnings.push("The history is open: clients can read each other's commands.");
   return warnings;

@@ -1,6 +1,5 @@
 // Who owns what in a genesis that is assembled from cards.
 
-import { knowsOwners } from "@destiny/node/genesis/admission";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { ownersIn } from "@destiny/node/genesis/key-list";
 import { recordsFor } from "@destiny/node/genesis/owners";
@@ -8,7 +7,6 @@ import type { Founder } from "./founding-cards.ts";
 
 /** The records of the cards' organisations. An administrator that several of them name has no owner. */
 export function recordsOfFounders(genesis: Genesis, founders: readonly Founder[]): Genesis["organisations"] {
-  if (!knowsOwners(genesis)) return undefined;
   const records = founders.flatMap(({ organisation, administrator, seat }) => {
     if (organisation === undefined) return [];
     const naming = founders.filter((each) => each.organisation && each.administrator === administrator);

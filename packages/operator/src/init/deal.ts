@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { invariant, present } from "@destiny/core/kernel/invariant";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ServiceId } from "@destiny/core/service/interface/service";
@@ -19,7 +18,7 @@ import type { ReplicaAddresses } from "@destiny/node/configuration/addresses";
 import type { ReplicaSecrets } from "@destiny/node/configuration/key-files";
 import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
-import { GENESIS_FORMAT, type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import { GENESIS_FORMAT, type Genesis } from "@destiny/node/genesis/genesis";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
 
 const SEED_BYTES = 32;
@@ -124,14 +123,10 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
   return { genesis, replicas: dealt.map(({ replica }) => replica), clientSeed: client.seed };
 }
 
-/**
- * Adds the `named` administrators to the genesis, or else one administrator with a new key. Below feature
- * level 3 none is added by default, because versions without administrators must be able to read the genesis.
- */
+/** Adds the `named` administrators to the genesis, or else one administrator with a new key. */
 export function withAdministrators(cluster: DealtCluster, named: Genesis["administrators"]): DealtCluster {
   const { genesis } = cluster;
   if (named !== undefined) return { ...cluster, genesis: { ...genesis, administrators: named } };
-  if (!rulesOf(parametersOf(genesis)).applications) return cluster;
   const { seed, publicKey } = drawKeyPair();
   const administrators = { keys: [publicKey], threshold: 1 };
   return { ...cluster, genesis: { ...genesis, administrators }, adminSeed: seed };

@@ -2,7 +2,8 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson, SEALING_KEYS_MAX } from "@destiny/client/cluster-description";
-import { rulesOf } from "@destiny/core/kernel/rules";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { newClusterParameters, type Parameters } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/interface/service";
@@ -49,9 +50,6 @@ import { withAccessRules } from "./access-file.ts";
 import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
 import { checkEmpty, writeNewFolder } from "./new-folder.ts";
 import { pinnedDigestOf } from "./pinned-program.ts";
-
-/** @public Released programs import the names of the files from here. */
-export { CLUSTER_FILES };
 
 /** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
 export const LIST_REPLICAS_MAX = 9;
@@ -258,7 +256,9 @@ export function plannedParameters(
     service = KEY_VALUE,
   }: Pick<ClusterPlan, "parameters" | "isOutsideRealm" | "sharesGlobals" | "service">,
 ): Parameters {
-  const parameters = withReplies(newClusterParameters(n, chosen));
+  // New clusters prove their replies under every protocol.
+  const parameters = newClusterParameters(n, { ...chosen, replies: chosen?.replies ?? "proven" });
+  checkNewLevel(parameters);
   faultsOf(protocol, n, parameters.slowReplicas);
   checkParametersFit(parameters);
   const { versionLevels, level } = rulesOf(parameters);
@@ -270,13 +270,16 @@ export function plannedParameters(
   };
 }
 
-/**
- * Adds the default `replies: "proven"`, so that new clusters prove their replies under every protocol. Below
- * feature level 3 the setting is left out, because earlier versions refuse it.
- */
-function withReplies({ replies, ...others }: Parameters): Parameters {
-  if (replies !== undefined) return { ...others, replies };
-  return rulesOf(others).applications ? { ...others, replies: "proven" } : others;
+/** Throws `ConfigurationError` for parameters with which only a past epoch can be described. */
+function checkNewLevel(parameters: Parameters): void {
+  const { featureLevel = 1, treeFrom, storageLevel } = parameters;
+  if (featureLevel < OLDEST_FEATURE_LEVEL || featureLevel > NEWEST_FEATURE_LEVEL) {
+    throw new ConfigurationError(
+      `a new cluster needs feature level ${OLDEST_FEATURE_LEVEL} or ${NEWEST_FEATURE_LEVEL}, not ${featureLevel}: leave featureLevel out`,
+    );
+  }
+  if (treeFrom !== 0 || storageLevel !== undefined)
+    throw new ConfigurationError("a new cluster cannot choose treeFrom or storageLevel: leave them out");
 }
 
 /** The default kinds of certificates for n replicas. docs/adr/signatures.md has the measurements. */

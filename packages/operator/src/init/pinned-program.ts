@@ -1,17 +1,13 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { digestOfProgram } from "@destiny/runtime/loading/program-digest";
 import { traceProgram } from "@destiny/runtime/loading/program-trace";
-import { sourceDigestOf } from "@destiny/runtime/loading/source-digest";
 import { hasDigest } from "@destiny/runtime/program/version-file/version-digest";
 
-/** The digest that a genesis names for a program. Undefined at a feature level that has no digests. */
-export function pinnedDigestOf(program: string, parameters: Parameters): string | undefined {
-  const { loadedDigests, programDigests } = rulesOf(parameters);
-  if (loadedDigests) return digestOfProgram(program, { execArgv: process.execArgv }, parameters);
-  return programDigests ? sourceDigestOf(program) : undefined;
+/** The digest that a genesis names for a program. */
+export function pinnedDigestOf(program: string, parameters: Parameters): string {
+  return digestOfProgram(program, { execArgv: process.execArgv }, parameters);
 }
 
 /** Throws {@link ConfigurationError} if the genesis names the digest of another program. */
@@ -19,9 +15,9 @@ export function checkPinnedProgram({ programDigest, parameters }: Genesis, progr
   if (programDigest === undefined) return;
   const digest = pinnedDigestOf(program, parameters);
   if (digest === programDigest) return;
-  if (digest && hasDigest(traceProgram(program, { execArgv: process.execArgv }), programDigest)) return;
+  if (hasDigest(traceProgram(program, { execArgv: process.execArgv }), programDigest)) return;
   throw new ConfigurationError(
-    `the genesis names the program with the digest ${programDigest}, and ${program} has ${digest ?? "none"}: ` +
+    `the genesis names the program with the digest ${programDigest}, and ${program} has ${digest}: ` +
       "get the same files and packages as the other founders, or have the genesis assembled again. " +
       "A program that differs between platforms needs destiny assemble --no-pin-program",
   );

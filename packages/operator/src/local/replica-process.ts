@@ -198,7 +198,7 @@ export class ReplicaProcess {
   /** Passes on what the program prints outside the service's functions, for example while it is loaded. */
   #onLine(line: string, { onReport }: ReplicaProcessOptions): void {
     const printed = line.replace(READY_LINE, "");
-    // A replica before version 0.5.0 sends no message when it serves, nor does one that has replaced its process.
+    // A replica that has replaced its process sends no message when it serves.
     if (printed !== line) this.#events.emit("ready");
     if (printed === "") return;
     const output = reportText(printed);

@@ -6,7 +6,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
 import { type Compaction, compactStore } from "@destiny/node/store/compaction";
-import { hasSignerRun, recallRecords } from "./stopped-signer.ts";
+import { hasSignerRun, recallMark } from "./stopped-signer.ts";
 
 /** Compacts the store of a stopped replica. */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
@@ -14,13 +14,13 @@ export async function compactReplica(configuration: ReplicaConfiguration): Promi
   // watermark.
   await loadClusterProtocol(configuration);
   const { directory, dataDirectory, preamble, member } = configuration;
-  const recall = async (): ReturnType<typeof recallRecords> => {
+  const recall = async (): ReturnType<typeof recallMark> => {
     if (!hasSignerRun(configuration)) {
       throw new ConfigurationError(
         `The signer of ${directory} is missing or has never run. Start the replica once, stop it, and compact it then.`,
       );
     }
-    return recallRecords(configuration);
+    return recallMark(configuration);
   };
   const store = { dir: dataDirectory, cluster: preamble.cluster, replica: member, keptKinds: STATE_KINDS };
   return compactStore({ ...store, recall, stableSeqIn });

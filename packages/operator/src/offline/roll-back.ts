@@ -9,7 +9,7 @@ import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
 import { dataPath } from "@destiny/node/store/file/layout";
 import { discardResults } from "@destiny/node/store/log/result-log";
 import { Store } from "@destiny/node/store/store";
-import { hasSignerRun, recallRecords } from "./stopped-signer.ts";
+import { hasSignerRun, recallMark } from "./stopped-signer.ts";
 
 /** What a roll-back did to one replica. Slots count from the genesis. */
 export interface RolledBack {
@@ -42,7 +42,7 @@ export async function rollBack(
     replica: configuration.member,
     historyBytesMax: limits.historyBytesMax,
     keptKinds: STATE_KINDS,
-    recall: () => recallRecords(configuration),
+    recall: () => recallMark(configuration),
     failed: () => undefined, // `flush` rejects with the same failure.
   });
   try {

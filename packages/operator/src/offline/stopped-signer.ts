@@ -4,8 +4,8 @@ import { isListening } from "@destiny/node/host/epochs/next-addresses";
 import { pastOfSigner, rememberedIn } from "@destiny/node/host/signer/embedded-folder";
 import { cardOfOwnSigner, connectOwnSigner } from "@destiny/node/host/signer/external-signer";
 import { readLastSigner } from "@destiny/node/host/signer/last-signer";
+import type { LogMark } from "@destiny/node/store/file/unit";
 import { SignerUnavailable } from "@destiny/signer/connection/subsystem";
-import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 
 /**
  * Whether the signer in or beside a stopped replica's folder has run with that replica. Throws
@@ -22,9 +22,7 @@ export function hasSignerRun(configuration: ReplicaConfiguration): boolean {
  * must hold the lock of the data folder, because an external signer drops its earlier connection. Throws
  * {@link ConfigurationError}.
  */
-export async function recallRecords(
-  configuration: ReplicaConfiguration,
-): Promise<readonly KeptRecord[] | undefined> {
+export async function recallMark(configuration: ReplicaConfiguration): Promise<LogMark | undefined> {
   const { externalSigner, signerDirectory, self, member } = configuration;
   if (externalSigner === undefined) return rememberedIn(signerDirectory);
   if (cardOfOwnSigner(configuration).tier === "T3") return undefined;
@@ -36,7 +34,8 @@ export async function recallRecords(
     );
   }
   const signer = await withSignerAdvice(connectOwnSigner(configuration));
-  return withSignerAdvice(signer.recall().finally(() => signer.close()));
+  const records = await withSignerAdvice(signer.recall().finally(() => signer.close()));
+  return records.at(-1);
 }
 
 function withSignerAdvice<T>(work: Promise<T>): Promise<T> {

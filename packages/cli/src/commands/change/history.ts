@@ -62,12 +62,7 @@ function history(options: HistoryChangeOptions): Promise<void> {
 
 function serversOf(current: Genesis, auditors: readonly string[], member: number): Genesis["auditorServers"] {
   positionOf(current, member);
-  const servers = auditorServersFor(
-    current,
-    auditors.map((key) => [key, member]),
-  );
-  if (servers !== undefined) return servers;
-  throw new UsageError("--on-server needs feature level 7: raise the level with destiny upgrade");
+  return auditorServersFor(auditors.map((key) => [key, member]));
 }
 
 async function show(options: ChangeOptions): Promise<void> {

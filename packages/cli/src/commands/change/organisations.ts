@@ -32,7 +32,7 @@ Examples:
   destiny organisations record acme.card.json birch.card.json --dir cluster
   destiny organisations record --name acme --replica 0 --id admin.id --dir cluster
 
-admit, retire and record are one change each, which needs the administrators' approvals and feature level 8. An organisation owns what is recorded
+admit, retire and record are one change each, which needs the administrators' approvals. An organisation owns what is recorded
 for it, its issuer, the clients with its name, and the signers, gateways and auditors of its replicas.`;
 
 const THRESHOLD = [

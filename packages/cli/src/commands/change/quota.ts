@@ -123,7 +123,7 @@ async function newestEvent(options: QuotaOptions): Promise<number> {
   const numbers = statuses.flatMap((each) => each?.quota?.events?.newest ?? []);
   const newest = numbers.sort((a, b) => b - a)[faultsOfGenesis(genesis).f];
   if (newest !== undefined) return newest;
-  throw new Failure("too few replicas state their newest event: they must be running version 0.8.0 or later");
+  throw new Failure("too few replicas state their newest event: see destiny status");
 }
 
 /** An organisation keeps its share when its issuer is removed. */

@@ -120,7 +120,7 @@ function digestsOf(
   }
   if (version === undefined || version === survey.current.service?.version) return {};
   return {
-    programDigest: reportedProgramOf(survey, version, "loadedDigest"),
+    programDigest: reportedProgramOf(survey, version),
   };
 }
 

@@ -47,7 +47,7 @@ async function build(program: string, { out, replace, json }: BuildOptions): Pro
   else writeBuilt(file, built.text);
   if (sharesGlobals(file))
     note(
-      `warning: Destiny 0.7.0 has built ${file}, so deleted settings of earlier versions still apply in it: if no cluster has run that file, give --replace`,
+      `warning: an earlier Destiny has built ${file}, so at feature level 9 deleted settings of earlier versions still apply in it: if no cluster has run that file, give --replace`,
     );
   if (built.isOutsideRealm)
     note(

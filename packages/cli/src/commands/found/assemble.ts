@@ -5,7 +5,6 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { assembleCluster } from "@destiny/operator/founding/assemble";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { withProgress } from "../../export/describe-export.ts";
-import { warnOfRepeatedRevisions } from "../../export/init-from.ts";
 import { factsOfGenesis, printGenesis, printWarnings } from "../../founding/describe-genesis.ts";
 import { exportChoiceOf } from "../../founding/export-choice.ts";
 import { clientsOption, issuersOption, namedOption, withOption } from "../../options/founding-options.ts";
@@ -24,7 +23,6 @@ import {
   keepEventsMibOption,
   keepEventsOption,
   nameOption,
-  newRevisionsOption,
   originClusterOption,
   type TermsOptions,
   termsOf,
@@ -74,7 +72,6 @@ export function assembleCommand(): Command {
       "with --from: the time of the restore that all have agreed on, in UTC, such as 2027-03-01T14:30Z (default: now)",
       utcTime,
     )
-    .addOption(newRevisionsOption())
     .addOption(programOption())
     .option(
       "--no-pin-program",
@@ -127,7 +124,6 @@ async function assemble(cards: string[], options: AssembleOptions, command: Comm
     printLine(formatPairs(steps));
   }
   printWarnings(genesis, from, cards);
-  warnOfRepeatedRevisions(genesis);
 }
 
 /** The options that the acceptance needs too. */

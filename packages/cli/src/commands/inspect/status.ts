@@ -112,7 +112,7 @@ With issuers, a further table has a line for each organisation:
 
 With external signers, a further table has a line for each signer:
   boot epoch  that of the admitted signer, for destiny signer approve --replaces
-  tier        T0 is embedded, T1 a child process of a version before 0.4.0, T2 external,
+  tier        T0 is embedded, T2 external,
               T3 has its keys in memory only. The signer reports its own tier, which is no proof
 
 Below the tables are what the cluster survives, who approves a new signer, who can read the history, and the epoch.
@@ -151,7 +151,7 @@ function findEpoch(dir: string | undefined, options: StatusOptions): Promise<Pre
 }
 
 async function status(options: StatusOptions, command: Command): Promise<void> {
-  // A folder takes precedence over DESTINY_CONNECT, which earlier versions of this command ignored.
+  // A folder takes precedence over DESTINY_CONNECT.
   const dir = command.getOptionValueSource("connect") === "cli" ? undefined : options.dir;
   const found = await findEpoch(dir, options);
   const { genesis, statuses, change, guests } = found;

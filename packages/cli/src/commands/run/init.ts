@@ -36,7 +36,6 @@ import {
   keepEventsMibOption,
   keepEventsOption,
   nameOption,
-  newRevisionsOption,
   originClusterOption,
   type TermsOptions,
   termsOf,
@@ -90,7 +89,6 @@ export function initCommand(): Command {
     .addOption(nameOption())
     .addOption(fromOption())
     .addOption(originClusterOption())
-    .addOption(newRevisionsOption())
     .addOption(programOption())
     .option(
       "--pin-program",

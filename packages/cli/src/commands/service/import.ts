@@ -31,8 +31,8 @@ Examples:
 
 The command takes one row or a list of rows, and its schema gives the columns their types. After an interruption, run the same command
 again within seven days: each row executes once. The import waits for a cluster that stops answering, unless you give --deadline.
-Rows that were imported before need --skip-imported or --repeat-imported. They are recognised in the same folder for everybody. From feature
-level 8 they are also recognised anywhere for 30 days: for the same caller, keys of one name, and an organisation's users with the command's role.
+Rows that were imported before need --skip-imported or --repeat-imported. They are recognised in the same folder for everybody. They
+are also recognised anywhere for 30 days: for the same caller, keys of one name, and an organisation's users with the command's role.
 Exit status 2 if the file has a mistake or needs that choice, and 1 if rows are refused or uncertain or the import has stopped.`;
 
 const RETRY_MILLIS = 1_000;

@@ -65,8 +65,7 @@ async function lock(name: string, command: readonly string[], options: LockOptio
     await hold(held, command, options).finally(() => held.release());
   };
   if (options.key !== undefined) return useConnection(options, work);
-  // Uses a new key. Contenders on one machine would otherwise share client.key, which makes calls fail
-  // below feature level 5.
+  // Uses a new key. Contenders on one machine would otherwise share the limits of client.key.
   try {
     await useConnection(options, work, randomBytes(SEED_BYTES));
   } catch (error) {

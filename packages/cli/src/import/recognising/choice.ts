@@ -22,7 +22,7 @@ export function packMarks(marks: Uint8Array): string {
   return deflateSync(marks).toString("base64");
 }
 
-/** The marks of a choice; none for an import that version 0.7.0 has begun. */
+/** The marks of a choice; none for an import whose progress file has no choice. */
 export function marksOf(choice: Choice | undefined): Uint8Array {
   return choice === undefined ? new Uint8Array() : inflateSync(Buffer.from(choice.marks, "base64"));
 }
@@ -61,10 +61,10 @@ export function reportKnown(known: KnownRows, { line }: Reporter): void {
       line(`${counted(countMarked(marks, mark), "row")} ${words}: ${rangesOf(known, mark)}`);
 }
 
-/** Says which imports of version 0.7.0 have unknown rows. Throws if the user has asked to skip them. */
+/** Says which imports without notes have unknown rows. Throws if the user has asked to skip them. */
 export function reportUnknown(progressFiles: readonly string[], skips: boolean, { line }: Reporter): void {
   if (progressFiles.length === 0) return;
-  const cause = `rows that version 0.7.0 has imported are not recognised, because the sheet of ${listOf(progressFiles)} has changed, is gone or needs other flags`;
+  const cause = `rows that an earlier version of Destiny has imported are not recognised, because the sheet of ${listOf(progressFiles)} has changed, is gone or needs other flags`;
   if (skips)
     throw new UsageError(
       `${cause}: put that sheet back as it was and repeat its command, or remove its imported rows from this file and move that progress file away. Nothing was sent`,

@@ -54,8 +54,7 @@ export class ClusterNotes {
   async #ask(day: number, at: number, text = ""): Promise<string> {
     const { roles = [] } = this.#target.service.functions.find(({ name }) => name === this.#command) ?? {};
     for (const since = Date.now(); ;) {
-      const outcome = await this.#target.note?.(`${day} ${at} ${this.#command}`, roles, text);
-      if (outcome === undefined) return text;
+      const outcome = await this.#target.note(`${day} ${at} ${this.#command}`, roles, text);
       if (typeof outcome !== "string" && outcome.ok) return Buffer.from(outcome.result).toString();
       await this.#wait(reasonToWait(outcome), since);
     }

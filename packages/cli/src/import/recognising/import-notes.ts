@@ -42,7 +42,7 @@ export class ImportNotes {
     this.#unnoted = new UnnotedImports(place, target.cluster);
   }
 
-  /** After `read`, the progress files of version 0.7.0 whose rows no note has. */
+  /** After `read`, the progress files whose rows no note has. */
   get unknownImports(): readonly string[] {
     return this.#unnoted.unknown;
   }

@@ -1,4 +1,4 @@
-// Version 0.7.0 wrote no notes. They can be made from its progress file while the sheet is unchanged.
+// A progress file without a choice has no notes. They can be made from it while the sheet is unchanged.
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
@@ -34,7 +34,7 @@ interface Sheet {
   readonly file: CheckedFile;
 }
 
-/** The imports into one command that version 0.7.0 has begun in a folder. */
+/** The imports into one command that were begun in a folder without notes. */
 export class UnnotedImports {
   /** After {@link makeNotes}, the progress files whose sheets have changed or are gone. */
   readonly unknown: string[] = [];

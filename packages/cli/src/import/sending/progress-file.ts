@@ -13,7 +13,7 @@ import type { Choice } from "../recognising/choice.ts";
 export interface Saved {
   /** A digest of the rows, the command, `--name` and the choice. */
   readonly id: string;
-  /** Absent if version 0.7.0 has begun the import. */
+  /** Absent if the import was begun without notes. */
   readonly choice?: Choice | undefined;
   readonly command: string;
   readonly cluster: string;

@@ -61,7 +61,6 @@ export class AttachmentHost {
   /** The data folder must be locked. */
   constructor(options: AttachmentHostOptions) {
     const files = new AttachmentFiles(options.dataDirectory, {
-      usesPacks: () => this.#epoch?.usesPacks === true,
       hasRoom: () => this.#epoch?.hasRoomFor(0) !== false,
     });
     const onFailure = this.#warn.bind(this);

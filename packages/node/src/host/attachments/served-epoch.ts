@@ -16,8 +16,6 @@ export interface EpochParts {
   /** Undefined unless the machine runs a replica. */
   readonly attachments: ReplicaAttachments | undefined;
   readonly driver: { readonly isStopped: boolean; run(event: () => void): void };
-  /** Whether small attachments share files. */
-  readonly usesPacks: boolean;
   /** What the disk may still take, if that is known. */
   readonly roomBytes: () => number | undefined;
 }
@@ -45,10 +43,6 @@ export class ServedEpoch {
   /** Whether the key is a member's, an administrator's or an auditor's, for which the service is not asked. */
   readsAll(key: Digest): boolean {
     return this.#readers.has(toHex(key));
-  }
-
-  get usesPacks(): boolean {
-    return this.#parts.usesPacks;
   }
 
   hasRoomFor(bytes: number): boolean {

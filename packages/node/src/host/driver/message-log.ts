@@ -28,23 +28,21 @@ export class MessageLog {
   readonly #store: LogStore;
   readonly #frames: FrameCache;
   readonly #hash: Hash;
-  readonly #separatesCertificates: boolean;
   /**
    * The headers of the drafts whose value is not logged again and that are the newest Prepare record of their
    * slot.
    */
   readonly #drafts = new Map<InstanceId, Map<SequenceNumber, Proposal>>();
 
-  constructor(store: LogStore, frames: FrameCache, separatesCertificates: boolean, hash: Hash) {
+  constructor(store: LogStore, frames: FrameCache, hash: Hash) {
     this.#store = store;
     this.#frames = frames;
     this.#hash = hash;
-    this.#separatesCertificates = separatesCertificates;
   }
 
   /** Adds a record, or replaces the record of its instance, kind and slot. */
   append({ instance, seq, message }: LogRecord, isUrgent: boolean): void {
-    if (this.#separatesCertificates && isPrepare(message) && this.#followsDraft(instance, seq, message)) {
+    if (isPrepare(message) && this.#followsDraft(instance, seq, message)) {
       const certified = encodeFrame(instance, new Proposal({ ...message, value: null }));
       return this.#store.append({ instance, kind: MessageKind.PrepareCertificate, seq }, certified, isUrgent);
     }

@@ -129,7 +129,6 @@ class Bench {
           outbox,
         }),
       store,
-      separateCertificates: true,
       ...parts,
       recorder: createMetrics({ processMetrics: false }),
       links: {

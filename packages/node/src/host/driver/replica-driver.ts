@@ -84,7 +84,6 @@ export interface ReplicaDriverOptions<R extends Driven> {
    * Whether the cluster's feature level lets the log store a Prepare's certificate in a separate record (see
    * `MessageLog`).
    */
-  readonly separateCertificates: boolean;
   /** Whether the signer is embedded, and so has its counters in the log of `store`. */
   readonly signerSharesLog?: boolean;
   /** The replica's threads. Without them, jobs run in place. */
@@ -148,7 +147,7 @@ export class ReplicaDriver<R extends Driven> {
       this.#step(() => this.#heldEffects.onDurable());
       this.#ingress.wake();
     });
-    this.#log = new MessageLog(store, this.#frames, options.separateCertificates, options.hash);
+    this.#log = new MessageLog(store, this.#frames, options.hash);
     this.#pages = new PageReader(store);
     this.#timers = new Timers(
       (instance, timer) => this.#step(() => this.replica.expire(instance, timer)),

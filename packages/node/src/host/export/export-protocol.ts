@@ -16,7 +16,7 @@ import {
 // one byte, its answer, and after `Granted` the bytes of an export. Then the replica closes the connection.
 
 /** The first byte that a replica sends. */
-export const Answer = { Granted: 0, NotAdministrator: 1, Busy: 2, NoTree: 3, NoCheckpoint: 4 } as const;
+export const Answer = { Granted: 0, NotAdministrator: 1, Busy: 2, NoCheckpoint: 4 } as const;
 export type Answer = (typeof Answer)[keyof typeof Answer];
 
 /** The size of a request: the administrator's public key, a slot of 48 bits, and the signature. */

@@ -2,7 +2,6 @@ import { once } from "node:events";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
 import type { BackgroundShare } from "@destiny/core/link/background-share";
-import { TREE_LEAVES } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Anchor } from "@destiny/core/wire/peers/anchor";
 import type { HostLog } from "@destiny/system/host-log";
@@ -110,7 +109,6 @@ export class ExportServer {
     for (; isWanted(); await setTimeout(POLL_MILLIS)) {
       const anchor = anchorIn(store);
       if (anchor === null || anchor.seq < seq) continue;
-      if (anchor.pageCount !== TREE_LEAVES) return Answer.NoTree;
       // Pin the checkpoint before waiting for it: under load a checkpoint becomes stable before it is saved,
       // and is replaced soon after.
       const release = store.pin(anchor.seq);

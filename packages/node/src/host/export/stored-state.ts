@@ -1,6 +1,6 @@
 import { decodeFrame } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
-import { isTreeOnDisk, rootIn } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { rootIn } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -21,13 +21,10 @@ export function anchorIn(store: Pick<Store, "range">): Anchor | null {
   return message instanceof Anchor ? message : null;
 }
 
-/**
- * The tree of a durable checkpoint; null if the store lacks the checkpoint, or has it in the older format of
- * numbered pages.
- */
+/** The tree of a durable checkpoint; null if the store lacks the checkpoint. */
 export function treeIn(store: Pick<Store, "page" | "nodes">, seq: number): StoredTree | null {
   const record = store.page(seq, 1);
-  if (record === undefined || !isTreeOnDisk([record, record])) return null;
+  if (record === undefined) return null;
   return { nodes: store.nodes, root: rootIn(record) };
 }
 

@@ -12,13 +12,9 @@ import { encodeOutcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { Request } from "@destiny/core/wire/clients/request";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import {
-  countRefusedChanges,
-  noteRefusedChange,
-} from "@destiny/runtime/determinism/built-ins/refused-changes";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { ResultLog } from "../../store/log/result-log.ts";
-import { ReplayCheck, type ReplayCheckOptions } from "./replay-check.ts";
+import { ReplayCheck } from "./replay-check.ts";
 import { StateChecksums } from "./state-checksums.ts";
 
 let dir: string;
@@ -65,7 +61,6 @@ function resultOf(service: Service, body: Uint8Array): Uint8Array {
 interface Life {
   readonly isClean?: boolean;
   readonly isKilled?: boolean;
-  readonly earlierVersion?: ReplayCheckOptions["earlierVersion"];
   readonly accept?: (text: string) => void;
   /** Whose state replaces the replica's own at the end. */
   readonly transferred?: Service;
@@ -77,7 +72,7 @@ function run(given: Service, how: Life = {}): void {
   const { service } = checksums;
   service.state.moveInto?.(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
   const log = new ResultLog(dir, () => 0);
-  const check = new ReplayCheck({ log, checksums, accept: how.accept, earlierVersion: how.earlierVersion });
+  const check = new ReplayCheck({ log, checksums, accept: how.accept });
   try {
     for (const [at, amount] of [1, 50, 2].entries()) {
       const body = Buffer.from(JSON.stringify(["add", amount]));
@@ -116,33 +111,6 @@ test("accepted results replace the recorded ones", () => {
   expect(told[0]).toMatch(/slot 2/);
   run(plain("throws"));
   expect(() => run(plain("none"))).toThrow(/slot 2/);
-});
-
-test("a command that changed a built-in under an earlier version may now fail, and later results may differ", () => {
-  const told: string[] = [];
-  const earlierVersion = { countRefusedChanges, accept: (text: string) => void told.push(text) };
-  const serviceOf = (target: object, isFrozen: boolean): Service => {
-    const add = (_: object, amount: number): boolean => {
-      if (amount > 10) Object.assign(isFrozen ? Object.freeze(target) : target, { isAdmin: true });
-      return "isAdmin" in target;
-    };
-    const defined = defineService({ name: "sum", initial: () => ({}), commands: { add } });
-    const service = defined.create();
-    const apply: Service["apply"] = (body) => {
-      try {
-        return service.apply(body);
-      } catch (error) {
-        noteRefusedChange(error, () => undefined);
-        throw error;
-      }
-    };
-    return { state: service.state, apply, query: apply };
-  };
-  run(serviceOf({}, false));
-  expect(() => run(plain("throws"), { earlierVersion })).toThrow(/slot 1/);
-  expect(() => run(serviceOf({}, true))).toThrow(/slot 2/);
-  run(serviceOf({}, true), { earlierVersion });
-  expect(told).toEqual([expect.stringContaining("slot 2"), expect.stringContaining("slot 3")]);
 });
 
 test("other writes to a collection are refused although the results are the same", () => {

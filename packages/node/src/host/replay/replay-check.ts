@@ -16,19 +16,6 @@ export interface ReplayCheckOptions {
   readonly checksums: StateChecksums;
   /** Set if the operator accepts differences, and called for each. Otherwise the first difference throws. */
   readonly accept?: ((difference: string) => void) | undefined;
-  /** Set if a version before 0.4.0, which let commands change the built-ins, may have written the log. */
-  readonly earlierVersion?: EarlierVersion | undefined;
-}
-
-/** Lets a replica come back although the log has a command that changed a built-in. */
-interface EarlierVersion {
-  /** How many calls have failed so far because they tried to change a frozen object. */
-  readonly countRefusedChanges: () => number;
-  /**
-   * Called for the difference of such a call and for all later ones, which the changed built-in may have
-   * caused.
-   */
-  readonly accept: (difference: string) => void;
 }
 
 /** Characters of an operation or of an error's text that a message shows. */
@@ -47,13 +34,9 @@ export class ReplayCheck {
   /** The record of the entry executed last; null before the first entry and after a rejected difference. */
   #lastRecord: EntryResults | null = null;
   #stateLoadsAtLastRecord = 0;
-  #accept: ReplayCheckOptions["accept"];
-  #refusedChanges: number;
 
   constructor(options: ReplayCheckOptions) {
     this.#options = options;
-    this.#accept = options.accept;
-    this.#refusedChanges = options.earlierVersion?.countRefusedChanges() ?? 0;
   }
 
   /**
@@ -62,7 +45,7 @@ export class ReplayCheck {
    * @throws ConfigurationError when it differs from its record, unless differences are accepted
    */
   onResults(delivery: Delivery, executed: readonly ExecutedRequest[]): readonly number[] {
-    const { log, checksums, earlierVersion } = this.#options;
+    const { log, checksums, accept } = this.#options;
     const { seq, entry, value } = delivery;
     const found = log.take(delivery);
     const batch = crc32(value.digest);
@@ -70,15 +53,12 @@ export class ReplayCheck {
     const state = recorded === undefined || recorded.state === null ? null : checksums.ofWholeState();
     const now = { seq, entry, batch, results: checksumsOf(executed), writes: checksums.takeWrites(), state };
     const difference = recorded === undefined ? null : describeDifference(recorded, now, executed);
-    const refusedChanges = earlierVersion?.countRefusedChanges() ?? 0;
     if (difference !== null) {
-      if (refusedChanges > this.#refusedChanges) this.#accept ??= earlierVersion?.accept;
       this.#lastRecord = null;
       const text = `Replaying the log differs from what was recorded in slot ${seq}: ${difference}.`;
-      if (this.#accept === undefined) throw new ConfigurationError(`${text} ${REMEDY}`);
-      this.#accept(text);
+      if (accept === undefined) throw new ConfigurationError(`${text} ${REMEDY}`);
+      accept(text);
     }
-    this.#refusedChanges = refusedChanges;
     if (recorded === undefined || difference !== null) this.#record(now);
     this.#lastRecord = now;
     this.#stateLoadsAtLastRecord = checksums.loads;

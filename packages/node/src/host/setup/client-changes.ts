@@ -5,7 +5,7 @@ import { accountOf, isUserOrOrganisation } from "@destiny/core/wire/clients/user
 import { toHex } from "@destiny/core/wire/hex";
 import type { Change } from "@destiny/core/wire/members/change";
 import { writablePrefixesOf } from "../../genesis/access-rules.ts";
-import { admissionTestOf, isClientChange, knowsOwners } from "../../genesis/admission.ts";
+import { admissionTestOf, isClientChange } from "../../genesis/admission.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { decodeDescription } from "../../genesis/description.ts";
 import { digestOfHex, memberOf } from "../../genesis/epoch.ts";
@@ -21,10 +21,7 @@ export function clientChangesAfter(current: Genesis): (change: Change) => Client
       const next = readDescription(change);
       last = {
         change,
-        facts:
-          next !== null && (knowsOwners(current) || isClientChange(current, next))
-            ? factsOf(current, next)
-            : null,
+        facts: next && factsOf(current, next),
       };
     }
     return last.facts;

@@ -1,18 +1,14 @@
 import type { SealingAnswer } from "@destiny/client/calls/client-sealing";
 import { checksOf } from "@destiny/client/sealed/service-checks";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service, ServiceId } from "@destiny/core/service/interface/service";
-import type {
-  FunctionDescription,
-  ServiceDescription,
-} from "@destiny/core/service/interface/service-description";
+import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 import { ANSWER_BYTES_MAX } from "@destiny/core/wire/clients/read-messages";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
-import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
+import type { Genesis } from "../../genesis/genesis.ts";
 
 /** The answer of a {@link descriptionSource}, which is sent as JSON. */
 export interface DescribedService {
@@ -34,31 +30,9 @@ export function withDescription<Options extends Pick<ReplicaOptions, "service" |
   options: Options,
   genesis: Genesis,
 ): Options {
-  const rules = rulesOf(parametersOf(genesis));
-  if (!rules.certifiedDescriptions) return options;
-  const service = rules.describedUploads ? options.service : describedAsAtLevel8(options.service);
-  const source = descriptionSource(service, genesis.epoch ?? 0);
-  const sealing = rules.sealingKeys ? [sealingSource(service, genesis, rules.describedUploads)] : [];
-  return { ...options, readSources: [...(options.readSources ?? []), source, ...sealing] };
-}
-
-/** Replicas of two releases must certify the same bytes. */
-function describedAsAtLevel8(service: Pick<Service, "id" | "describe">): Pick<Service, "id" | "describe"> {
-  const reduce = ({ uploads: _, ...description }: ServiceDescription): ServiceDescription => ({
-    ...description,
-    functions: description.functions.map(functionAsAtLevel8),
-    ...(description.formerFunctions && {
-      formerFunctions: description.formerFunctions.map(({ sealed: _s, ...each }) => each),
-    }),
-  });
-  const { id, describe } = service;
-  return { ...(id && { id }), ...(describe && { describe: () => reduce(describe.call(service)) }) };
-}
-
-function functionAsAtLevel8(described: FunctionDescription): FunctionDescription {
-  const { sealed, ...withoutPlaces } = described;
-  if (sealed === undefined || sealed.some(({ isOfArkType3 }) => isOfArkType3)) return withoutPlaces;
-  return { ...described, sealed: sealed.map(({ forms: _f, recursions: _r, ...place }) => place) };
+  const { service, readSources = [] } = options;
+  const sources = [descriptionSource(service, genesis.epoch ?? 0), sealingSource(service, genesis)];
+  return { ...options, readSources: [...readSources, ...sources] };
 }
 
 /**
@@ -95,7 +69,6 @@ function encodeAnswer(service: Pick<Service, "id" | "describe">): Uint8Array | "
 function sealingSource(
   service: Pick<Service, "id" | "describe">,
   { epoch = 0, sealingKeys }: Genesis,
-  namesVersion: boolean,
 ): ReadSource {
   const own = descriptionQuestion(epoch);
   let answer: Uint8Array | undefined;
@@ -104,7 +77,7 @@ function sealingSource(
     allows: () => true,
     resolve: () => own,
     answer(question) {
-      const version = namesVersion ? service.id?.version : undefined;
+      const version = service.id?.version;
       answer ??= encodeUtf8(
         JSON.stringify({ ...checksOf(service), sealingKeys, version } satisfies SealingAnswer),
       );

@@ -149,7 +149,7 @@ async function reachExternalSigner({ configuration, options, failed, parts }: Op
     await sendMark(store.durablePosition);
     return signer;
   };
-  return { past, recall: () => signer.recall(), attach };
+  return { past, recall: async () => (await signer.recall()).at(-1), attach };
 }
 
 /**

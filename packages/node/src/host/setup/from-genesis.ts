@@ -1,6 +1,5 @@
 import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import type { Digest } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ExecutionStateOptions } from "@destiny/core/replica/execution/execution-state";
 import type { ClientPolicy, Issuers } from "@destiny/core/replica/state/clients/client-policy";
 import { fromHex } from "@destiny/core/wire/hex";
@@ -46,15 +45,15 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
     parameters,
     clientPolicy: clientPolicyOf(genesis),
     clientChangeOf: clientChangesAfter(genesis),
-    explainsFailures: rulesOf(parameters).failureTexts,
-    hash: hashOf(genesis),
+    explainsFailures: true,
+    hash: valueHash(),
     hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(fromHex(hostKey))),
   };
 }
 
-/** The hash function with which an epoch's replicas make and decode values. */
-export function hashOf(genesis: Genesis): Hash {
-  return rulesOf(parametersOf(genesis)).batchSummaries ? hashingRequestsOnce(digestOf) : digestOf;
+/** A hash function with which replicas make and decode values. */
+export function valueHash(): Hash {
+  return hashingRequestsOnce(digestOf);
 }
 
 /** Who may submit, in the form that the core takes. */
@@ -116,11 +115,10 @@ export async function openVerifier(
 ): Promise<KeysAndVerifier> {
   const queue = new CheckQueue(backend, blsLanes);
   const { commits: tau, replies: pi, fast: sigma } = await openSchemes(genesis, backend, queue);
-  const sharesCertify = tau.kind === "list" && rulesOf(parametersOf(genesis)).shareCertificates;
   const keys = new KeyTables({
     tau,
     identities: signerIdentitiesOf(genesis),
-    shareCertificates: sharesCertify ? new ShareCertificates(preambleOf(genesis)) : undefined,
+    shareCertificates: tau.kind === "list" ? new ShareCertificates(preambleOf(genesis)) : undefined,
     replaced: (replaced) => replaceKeys({ backend, queue }, genesis.schemes.commits, replaced),
   });
   const admission = canReadmit(genesis) ? admissionVerifier(genesis, { backend, queue }) : undefined;

@@ -5,7 +5,7 @@ import { loadReplicaConfiguration } from "../../configuration/replica-configurat
 import type { AuditLog } from "../../store/audit/audit-log.ts";
 import { hasHistory, withHistory } from "./open-history.ts";
 
-test("only clusters of level 3 have a history, and only those who may read every key may read it", async () => {
+test("epochs from level 3 on have a history, and only those who may read every key may read it", async () => {
   const { genesis, replicaDirectories } = await makeCluster({
     schemes: { commits: "list", replies: "list" },
   });

@@ -3,9 +3,8 @@ import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/interface/service";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
-import { needsUpgrade } from "../../genesis/check-level.ts";
 import { epochOf } from "../../genesis/epoch.ts";
-import type { Genesis } from "../../genesis/genesis.ts";
+import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { Store } from "../../store/store.ts";
 import { HistorySource } from "../history/history-source.ts";
 import { Recorder } from "../history/recorder.ts";
@@ -15,12 +14,13 @@ import type { CheckedService } from "./open-replay-check.ts";
 
 type HistoryHooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
 
-/**
- * Whether the replicas of an epoch record the history. They do so only if the state is a tree from the
- * epoch's first slot on, because an audit can compute no other form.
- */
+/** The first feature level whose replicas recorded their history. */
+const HISTORY_LEVEL = 3;
+
+/** Whether the replicas of an epoch, also of a past one, record the history. Its state must be a tree from the first slot on. */
 export function hasHistory(genesis: Genesis): boolean {
-  return !needsUpgrade(genesis);
+  const { featureLevel, treeFrom } = parametersOf(genesis);
+  return featureLevel >= HISTORY_LEVEL && treeFrom === 0;
 }
 
 interface HistoryParts {
@@ -40,7 +40,6 @@ export function withHistory(
   { genesis, limits, directory }: Pick<ReplicaConfiguration, "genesis" | "limits" | "directory">,
   { store, identity, reports }: HistoryParts,
 ): HistoryHooks {
-  if (!hasHistory(genesis)) return { service, onResults };
   const log = store.openAuditLog(limits.auditBytesMax, epochOf(genesis).slotsBefore);
   const recorder = new Recorder(log);
   let first: Uint8Array | undefined;

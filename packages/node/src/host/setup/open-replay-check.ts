@@ -1,13 +1,10 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { asError } from "@destiny/core/kernel/thrown";
 import type { ExecutedCalls } from "@destiny/core/replica/replies/result-comparison";
 import type { Service } from "@destiny/core/service/interface/service";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { countRefusedChanges } from "@destiny/runtime/determinism/built-ins/refused-changes";
 import type { HostLog } from "@destiny/system/host-log";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";
-import { parametersOf } from "../../genesis/genesis.ts";
 import { ResultLog } from "../../store/log/result-log.ts";
 import type { Store } from "../../store/store.ts";
 import { anchorIn } from "../export/stored-state.ts";
@@ -66,9 +63,6 @@ export function openReplayCheck(
     log: results,
     checksums,
     accept: acceptsChangedResults ? accept : undefined,
-    earlierVersion: rulesOf(parametersOf(genesis)).frozenBuiltIns
-      ? undefined
-      : { countRefusedChanges, accept },
   });
   const recorder = new StateRecorder(check, node);
   node.onStop(async () => {

@@ -15,13 +15,12 @@ import { journalOwner, readSignerKey, type SignerKey } from "@destiny/signer/fol
 import { GUARD_FILE, JOURNAL_FILE, readJournal } from "@destiny/signer/journal/journal";
 import { decodeHeader, HEADER_BYTES } from "@destiny/signer/journal/journal-record";
 import { scanJournal } from "@destiny/signer/journal/journal-scan";
-import type { KeptRecord } from "@destiny/signer/journal/kept-records";
 import { FileGuard } from "@destiny/signer/journal/rollback-guard";
 import { removeDraftsOf, replaceFile } from "@destiny/system/files/replace-file";
 import { syncNow, writeAll } from "@destiny/system/files/writing";
 import { DirectoryLock } from "../../store/file/directory-lock.ts";
 import { withAdvice } from "../../store/file/opening-errors.ts";
-import type { LogMark } from "../../store/file/unit.ts";
+import { isBeyond, type LogMark } from "../../store/file/unit.ts";
 
 const CHECKSUM_BYTES = 4;
 
@@ -35,9 +34,7 @@ const UNKNOWN_BOOT = "after a failed sync";
 const STATE_FILE = "state.json";
 /** Overwritten after each group of the log, and synced only at the start and the stop. */
 const LOG_GUARD_FILE = "counters";
-/**
- * What a new signer has until its first start, and what the child signer of a version before 0.4.0 has left.
- */
+/** What a signer has until its first start in a replica's process. */
 const JOURNAL_FILES = [JOURNAL_FILE, GUARD_FILE, "journal.spare", "journal.new", "socket"];
 
 /** The content of {@link STATE_FILE}. */
@@ -61,8 +58,8 @@ export class EmbeddedFolder implements SignerFolder {
   readonly directory: string;
   readonly key: SignerKey;
   readonly journal: ThreshSignState | null = null;
-  /** What the signer remembers of the store. */
-  readonly remembered: readonly KeptRecord[];
+  /** The newest mark of the store's log that the signer remembers. */
+  readonly remembered: LogMark | undefined;
   readonly guardedEntries: readonly Uint8Array[] | null = null;
   readonly #lock: DirectoryLock;
   #state: EmbeddedState | null;
@@ -79,14 +76,14 @@ export class EmbeddedFolder implements SignerFolder {
       if (this.#state === null) {
         const { header, entries, kept } = takeJournal(directory, this.key);
         this.journal = { entries, binding: header.binding };
-        this.remembered = kept;
+        this.remembered = kept.at(-1);
       } else {
         if (this.#state.owner !== ownerOf(this.key))
           throw untrusted(this.#pathOf(STATE_FILE), "belongs to other keys");
         const guard = readGuard(directory);
         const isCurrent = this.#state.boot === null || this.#state.boot === bootOfMachine();
         this.guardedEntries = isCurrent ? (guard?.entries ?? null) : null;
-        this.remembered = marksOf(this.#state, guard);
+        this.remembered = newerMark(this.#state, guard);
       }
     } catch (error) {
       this.#lock.release();
@@ -171,7 +168,7 @@ export function pastOfSigner(directory: string): SignerPast {
   if (existsSync(join(directory, STATE_FILE))) return "started";
   const journal = statSync(join(directory, JOURNAL_FILE), { throwIfNoEntry: false });
   if (journal === undefined) return "missing";
-  // A version before 0.4.0 has extended the journal beyond its header at the first start.
+  // A signer that has run on its journal has extended it beyond the header.
   return journal.size <= HEADER_BYTES ? "never-started" : "started";
 }
 
@@ -179,13 +176,13 @@ export function pastOfSigner(directory: string): SignerPast {
  * What the signer in a folder remembers of the store. Needs no key, and changes nothing. Throws
  * `ConfigurationError`.
  */
-export function rememberedIn(directory: string): readonly KeptRecord[] {
+export function rememberedIn(directory: string): LogMark | undefined {
   const state = readState(directory);
-  if (state !== null) return marksOf(state, readGuard(directory));
+  if (state !== null) return newerMark(state, readGuard(directory));
   try {
     const journal = readJournal(directory);
     const { epoch, owner } = decodeHeader(journal);
-    return scanJournal(journal, owner, { epoch, records: 0 }).kept;
+    return scanJournal(journal, owner, { epoch, records: 0 }).kept.at(-1);
   } catch (cause) {
     throw new ConfigurationError(`${join(directory, JOURNAL_FILE)} cannot be read`, { cause });
   }
@@ -196,7 +193,7 @@ function takeJournal(directory: string, key: SignerKey): ReturnType<typeof scanJ
   if (has(LOG_GUARD_FILE) && !has(JOURNAL_FILE)) throw untrusted(join(directory, STATE_FILE), "is missing");
   const guard = FileGuard.open(join(directory, GUARD_FILE));
   try {
-    // A child signer of an earlier version that still runs can then release no more certificates.
+    // A process that still runs on this journal can then release no more certificates.
     guard.acquire();
     return scanJournal(readJournal(directory), journalOwner(key), guard.read());
   } finally {
@@ -204,11 +201,8 @@ function takeJournal(directory: string, key: SignerKey): ReturnType<typeof scanJ
   }
 }
 
-/** The newer of the two marks, as the one record that a journal would keep. */
-function marksOf(state: LogMark, guard: LogMark | null): KeptRecord[] {
-  const isNewer = guard !== null && (guard.run - state.run || guard.position - state.position) > 0;
-  const { run, position } = isNewer ? guard : state;
-  return [{ run, position, bytes: new Uint8Array(0) }];
+function newerMark(state: LogMark, guard: LogMark | null): LogMark {
+  return guard !== null && isBeyond(guard, state) ? guard : state;
 }
 
 function readState(directory: string): EmbeddedState | null {

@@ -36,7 +36,7 @@ const KEY: SignerKey = {
   shareSecret: "01".repeat(32),
   identitySeed: "02".repeat(32),
 };
-const RELEASED = join(import.meta.dirname, "../../store/released");
+const FORMAT_5 = "../../store/fixtures/format-5";
 const NEXT = { epoch: 1, replica: 0, instances: 2 };
 const backend = openBls(() => undefined);
 const cryptography = { ...signerCryptographyOf(backend), close: async () => {} };
@@ -377,7 +377,7 @@ describe("an advance", () => {
   });
 });
 
-/** Runs the signer in `home` on its journal, as versions before 0.4.0 did. */
+/** Runs the signer in `home` on its journal. */
 async function serveAsChild(...requests: CertifyRequest[]): Promise<void> {
   const child = openSigner(join(home, "signer"), { cryptography, onFailure() {} });
   await child.certify(requests);
@@ -403,25 +403,18 @@ describe("the journal of a child signer", () => {
     expect(existsSync(join(home, "data"))).toBe(false);
   });
 
-  test("and the store of 0.1.0 are converted, with a crash at any step", async () => {
-    const place = unpack("8165f3d", [
-      "data/data.mdb",
-      "signer/journal",
-      "signer/anchor",
-      "signer/signer.json",
-    ]);
+  test("that 0.1.0 wrote is converted, with a crash at any step", async () => {
+    const place = unpack("fixtures/journal", ["signer/journal", "signer/anchor", "signer/signer.json"]);
     const folder = new EmbeddedFolder(join(place, "signer"));
     const newest = folder.journal?.entries.findLast(({ kind }) => kind === "independent");
     folder.close();
     const { instance, counter, value } = newest ?? expect.unreachable("the sample has counters");
     const crashes = await crashesDuring(place, async () => (await open(place)).stop());
     expect(new Set(crashes.map((each) => existsSync(join(each, "signer/state.json")))).size).toBe(2);
-    const records = new Set<number>();
     for (const each of [...crashes, place]) {
       expect(pastOfSigner(join(each, "signer"))).toBe("started");
-      const { sign, store, stop } = await open(each);
+      const { sign, stop } = await open(each);
       expect(await sign(0, "another", { instance, counter, value })).toBe("valueUsed");
-      records.add([...store.records()].length);
       await stop();
       expect(readdirSync(join(each, "signer")).sort()).toEqual([
         "counters",
@@ -430,12 +423,11 @@ describe("the journal of a child signer", () => {
         "state.json",
       ]);
     }
-    expect(records.size).toBe(1);
   });
 });
 
 test("a store of format 5 opens whole, and its embedded signer has the counters, also without the store", async () => {
-  const place = unpack("format-5", [
+  const place = unpack(FORMAT_5, [
     "data/data.mdb",
     "data/nodes.dat",
     "data/log/000000000000000.log",
@@ -445,7 +437,7 @@ test("a store of format 5 opens whole, and its embedded signer has the counters,
     "signer/counters",
   ]);
   const alone = replace(copyOf(place), "data");
-  const contents = JSON.parse(readFileSync(join(RELEASED, "format-5/contents.json"), "utf8"));
+  const contents = JSON.parse(readFileSync(join(import.meta.dirname, FORMAT_5, "contents.json"), "utf8"));
   const { store, sign } = await open(place);
   expect(store.loadCheckpoint()?.seq).toBe(contents.checkpoint);
   expect(
@@ -460,9 +452,9 @@ test("a store of format 5 opens whole, and its embedded signer has the counters,
 
 /** Makes a replica's folder of a sample, whose larger files are compressed. */
 function unpack(sample: string, paths: readonly string[]): string {
-  const place = join(root, sample);
+  const place = join(root, basename(sample));
   for (const path of paths) {
-    const file = join(RELEASED, sample, basename(path));
+    const file = join(import.meta.dirname, sample, basename(path));
     const bytes = existsSync(file) ? readFileSync(file) : brotliDecompressSync(readFileSync(`${file}.br`));
     mkdirSync(dirname(join(place, path)), { recursive: true, mode: 0o700 });
     writeFileSync(join(place, path), bytes, { mode: 0o600 });

@@ -1,14 +1,13 @@
 import type { Client } from "@destiny/client/calls/client";
 import { callerOf } from "@destiny/client/users/client-key";
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import { encodeGet, KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
-import { sameBytes } from "@destiny/core/wire/clients/reply";
+import { OutcomeCode, sameBytes } from "@destiny/core/wire/clients/reply";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { type DescribedService, descriptionQuestion } from "../../host/setup/description-source.ts";
-import { guessFacts } from "../released/guess-facts.ts";
 import { factsOnDemand } from "./facts-on-demand.ts";
 
 /** A service, as far as a gateway must know it. */
@@ -24,11 +23,24 @@ export async function askFacts(
   program: KnownService | undefined,
   signal: AbortSignal,
 ): Promise<ServiceFacts> {
-  const { cluster } = client;
-  if (rulesOf(cluster).certifiedDescriptions && cluster.replyScheme.kind !== "plain")
-    return factsOnDemand(await readDescription(client, signal), callerOf(client.key))();
-  const { isStore } = await guessFacts(client, signal);
-  return factsOnDemand(isStore ? { id: KEY_VALUE } : (program ?? {}), callerOf(client.key))();
+  const service =
+    client.cluster.replyScheme.kind === "plain"
+      ? await probeService(client, program, signal)
+      : await readDescription(client, signal);
+  return factsOnDemand(service, callerOf(client.key))();
+}
+
+/** A cluster with plain replies certifies no description. A trial call finds the store, which alone understands a get. */
+async function probeService(
+  client: Client,
+  program: KnownService | undefined,
+  signal: AbortSignal,
+): Promise<KnownService> {
+  const get = encodeOperation(OperationKind.Query, encodeGet("key"));
+  const [outcome] = (await client.submit(get, { signal })).outcomes;
+  const isMalformed =
+    outcome?.ok === false && outcome.code === OutcomeCode.Malformed && outcome.stamp === undefined;
+  return isMalformed ? (program ?? {}) : { id: KEY_VALUE };
 }
 
 async function readDescription({ cluster, reader }: Client, signal: AbortSignal): Promise<KnownService> {

@@ -5,7 +5,6 @@ import { digestOfKey, saltOf, saltOfCaller } from "@destiny/client/idempotency-k
 import { callerOf } from "@destiny/client/users/client-key";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import {
   encodeKeyedCommand,
   LIBRARY_FINGERPRINT,
@@ -29,11 +28,9 @@ export interface Target {
   send(key: string, body: string, keepSeconds: number): Promise<Outcome | string>;
   /**
    * Makes one attempt to read a note that the caller shares with colleagues. A `text` sets the note if there is
-   * none. Absent below feature level 8.
+   * none.
    */
-  readonly note?:
-    | ((name: string, roles: readonly string[], text: string) => Promise<Outcome | string>)
-    | undefined;
+  note(name: string, roles: readonly string[], text: string): Promise<Outcome | string>;
 }
 
 /**
@@ -79,7 +76,7 @@ async function targetOf(client: Client, seed: Uint8Array, deadlineMillis: number
     cluster: toHex(client.cluster.cluster),
     caller: toHex(callerOf(key)),
     roles: key.user?.registration.certificate.roles ?? [],
-    note: rulesOf(client.cluster).sharedNotes ? note : undefined,
+    note,
     async send(name, body, keepSeconds) {
       const command = encodeKeyedCommand({
         key: digestOfKey(salt, name),
@@ -110,8 +107,6 @@ async function serviceOf(client: Client, deadlineMillis: number): Promise<Target
   const facts = await askFacts(client, undefined, signal).catch((error: unknown) => {
     throw signal.aborted ? new Error("too few replicas describe the service: see destiny status") : error;
   });
-  if (!rulesOf(client.cluster).keyedPositions)
-    throw new ConfigurationError("an import needs a cluster of feature level 6: run destiny upgrade");
   if (facts.kind === "functions") return facts;
   throw new ConfigurationError(
     "an import needs a service that defineService made, in a cluster with proven replies",

@@ -27,10 +27,7 @@ const DRAFTS = "drafts";
 const DAMAGED = ".damaged";
 const PROGRESS = "progress.json";
 
-interface WriteOptions extends Pick<DraftParts, "hasRoom"> {
-  /** Whether small objects go into packs, which versions before 0.9.0 do not read. */
-  readonly usesPacks?: () => boolean;
-}
+type WriteOptions = Pick<DraftParts, "hasRoom">;
 
 /**
  * The folder `attachments` of a data folder. An attachment's object is in one of the {@link Packs}, or is one
@@ -81,9 +78,8 @@ export class AttachmentFiles {
 
   /** Begins an object's file. The caller verifies what it writes, and discards the draft in the end. */
   draft(id: Digest): Draft {
-    const { usesPacks, hasRoom } = this.#options;
-    const pack = usesPacks?.() ? (object: Uint8Array) => this.#packs.add(id, object) : undefined;
-    return this.#draftOf(this.#pathOf(id), { pack, hasRoom });
+    const pack = (object: Uint8Array): Promise<void> => this.#packs.add(id, object);
+    return this.#draftOf(this.#pathOf(id), { pack, hasRoom: this.#options.hasRoom });
   }
 
   /** Stores a whole object, whose pieces the caller has verified. */

@@ -20,13 +20,8 @@ export function logPath(dir: string): string {
   return join(dir, "log");
 }
 
-/** Version of the layout. */
+/** Version of the layout. Formats 3 and 4 have the log in LMDB's file, and can only be inspected. */
 export const FORMAT = 5;
-/**
- * The versions that have the log in LMDB's file: 3 in epoch 0, and 4 in later epochs. They are converted when
- * they are opened.
- */
-export const EARLIER_FORMATS: readonly number[] = [3, 4];
 
 const PAGE_INDEX_MAX = 0xffff_ffff;
 
@@ -49,8 +44,6 @@ export const METADATA_KEYS: {
   readonly identity: Buffer;
   /** The number of all other keys, and the sum of their checksums. Rewritten by every group commit. */
   readonly account: Buffer;
-  /** Formats 3 and 4: the highest retired sequence number of each instance. */
-  readonly watermarks: Buffer;
   /** Sequence numbers, cuts and page counts of the checkpoints, the newest last. */
   readonly checkpoints: Buffer;
   /** The caller's opaque metadata for the newest checkpoint. */
@@ -58,7 +51,6 @@ export const METADATA_KEYS: {
 } = {
   identity: Buffer.of(METADATA_PREFIX, 1),
   account: Buffer.of(METADATA_PREFIX, 2),
-  watermarks: Buffer.of(METADATA_PREFIX, 3),
   checkpoints: Buffer.of(METADATA_PREFIX, 4),
   checkpointMeta: Buffer.of(METADATA_PREFIX, 5),
 };
@@ -146,8 +138,6 @@ export const RANGES: {
    * The keys that the account covers. Tree nodes are excluded, because their parents' digests verify them.
    */
   readonly counted: readonly KeyRange[];
-  /** All that formats 3 and 4 have for the log: its records, watermarks and retirements. */
-  readonly earlierLog: readonly KeyRange[];
   readonly pages: KeyRange;
   readonly nodes: KeyRange;
   readonly placeGroups: KeyRange;
@@ -155,11 +145,6 @@ export const RANGES: {
 } = {
   counted: [
     { start: Buffer.of(METADATA_PREFIX), end: Buffer.of(NODE_PREFIX) },
-    { start: Buffer.of(EPOCH_LOG_PREFIX), end: Buffer.of(EPOCH_LOG_PREFIX + 1) },
-  ],
-  earlierLog: [
-    { start: METADATA_KEYS.watermarks, end: METADATA_KEYS.checkpoints },
-    { start: Buffer.of(METADATA_PREFIX, 0x10), end: Buffer.of(PAGE_PREFIX) },
     { start: Buffer.of(EPOCH_LOG_PREFIX), end: Buffer.of(EPOCH_LOG_PREFIX + 1) },
   ],
   pages: { start: Buffer.of(PAGE_PREFIX), end: Buffer.of(PAGE_PREFIX + 1) },

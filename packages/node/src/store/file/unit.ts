@@ -24,9 +24,14 @@ export interface LogMark {
   readonly position: number;
 }
 
+/** Whether a log had come further at `mark` than at `other`. */
+export function isBeyond(mark: LogMark, other: LogMark): boolean {
+  return (mark.run - other.run || mark.position - other.position) > 0;
+}
+
 /** The key count and checksum as they are stored, with the mark that the log had reached. */
 export interface StoredAccount extends Account, Partial<LogMark> {
-  /** The salt of the log's groups. Absent before format 5. */
+  /** The salt of the log's groups. Absent until the log is created. */
   readonly salt?: number | undefined;
 }
 

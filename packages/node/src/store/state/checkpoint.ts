@@ -9,9 +9,6 @@ import { type Change, type Unit, unitOf } from "../file/unit.ts";
 import type { NodeTable } from "./node-table.ts";
 import { PageVersions } from "./page-versions.ts";
 
-/** Bytes of pages written as one piece of a checkpoint. Concurrent log records wait for at most one piece. */
-const PIECE_BYTES = 524_288;
-
 /** What identifies a checkpoint. */
 interface CheckpointHeader {
   readonly seq: SequenceNumber;
@@ -84,7 +81,7 @@ export interface NeededCheckpoints {
 export class Checkpoints {
   readonly #database: SealedDatabase;
   readonly #versions: PageVersions = new PageVersions();
-  /** Keys of the pages of a checkpoint whose saving was interrupted. */
+  /** Keys of the pages of checkpoints that a roll-back has discarded. */
   readonly #leftovers: Buffer[] = [];
   /** The checkpoint headers, oldest first, including changes that are not durable yet. */
   #headers: readonly StoredHeader[];
@@ -141,16 +138,15 @@ export class Checkpoints {
     return () => void this.#pins.delete(pin);
   }
 
-  /** Returns a unit that deletes the pages of an interrupted checkpoint; null if there are no such pages. */
+  /** Returns a unit that deletes the pages of discarded checkpoints; null if there are no such pages. */
   takeLeftovers(): Unit | null {
     const keys = this.#leftovers.splice(0);
     return keys.length === 0 ? null : unitOf(keys.map((key) => ({ key, value: null })));
   }
 
   /**
-   * Yields the units that save a checkpoint. The last unit writes the header, and only then do the pages take
-   * effect. While nodes of the checkpoint's tree are not yet durable, yields null if `mayWait()`; otherwise
-   * the missing nodes are written to the database in the last unit.
+   * Yields the unit that saves a checkpoint. While nodes of the checkpoint's tree are not yet durable, yields null if `mayWait()`; otherwise
+   * the missing nodes are written to the database in that unit.
    */
   *save(checkpoint: NewCheckpoint, mayWait: () => boolean): Generator<Unit | null, Unit | null> {
     const { nodes } = checkpoint;
@@ -160,37 +156,25 @@ export class Checkpoints {
     if (nodes !== undefined) while (mayWait() && !this.#nodes.has(nodes.end)) yield null;
     const kept = [...(checkpoint.kept ?? []), ...[...this.#pins].map(({ slot }) => slot)];
     const others = this.#headers.filter((header) => header.seq < seq && kept.includes(slotOf(header)));
-    const changes = yield* this.#change({ ...checkpoint, seq, offset }, others);
+    const changes = this.#change({ ...checkpoint, seq, offset }, others);
     if (nodes === undefined) return unitOf(changes);
     for (const operation of this.#nodes.missing(nodes.end)) changes.push({ ...operation, isNode: true });
     this.#garbage.add(seq, nodes, () => this.#nodes.numbers());
     changes.push({ key: GARBAGE_KEY, value: this.#garbage.encode(this.#nodes.doomed), isNode: true });
     yield unitOf(changes);
-    // Unless urgent, this runs after the last unit is stored, so dropped nodes can be deleted. Otherwise the
+    // Unless urgent, this runs after the unit is stored, so dropped nodes can be deleted. Otherwise the
     // next checkpoint deletes them, as after a crash.
     if (mayWait()) this.#nodes.remove(this.#garbage.take(others.map(nodeRangeOf)));
     return null;
   }
 
-  /** Yields full pieces of changed pages, and returns the remaining changes, which include the header. */
-  *#change(
-    checkpoint: NewCheckpoint & StoredHeader,
-    others: readonly StoredHeader[],
-  ): Generator<Unit, Change[]> {
+  /** The changes that store a checkpoint's pages and header. */
+  #change(checkpoint: NewCheckpoint & StoredHeader, others: readonly StoredHeader[]): Change[] {
     const { seq, offset, cut, pageCount, meta, pages, nodes } = checkpoint;
-    // A checkpoint of the same slot has its pages under the same keys, so they must be replaced at once.
-    const pieceBytes = this.#headers.at(-1)?.seq === seq ? Number.POSITIVE_INFINITY : PIECE_BYTES;
-    let changes: Change[] = [];
-    let size = 0;
+    const changes: Change[] = [];
     for (const { index, bytes } of pages) {
       invariant(index < pageCount, "a saved page lies within the state");
-      if (size > 0 && size + bytes.length > pieceBytes) {
-        yield unitOf(changes);
-        changes = [];
-        size = 0;
-      }
       changes.push({ key: pageKey(index, seq), value: bytes, isNew: this.#versions.add(index, seq) });
-      size += bytes.length;
     }
     this.#headers = [...others, { seq, cut, pageCount, nodesEnd: nodes?.end, offset }];
     for (const key of this.#versions.prune(this.#headers)) changes.push({ key, value: null });

@@ -78,7 +78,7 @@ export function withAdmitted(epochs: readonly Genesis[], next: Genesis, intent: 
     admission: withIssuers(admission, { ...admission.issuers, ...issuers }),
     administrators: nextAdministrators(next, [...administrators, ...keys.administrators], intent.threshold),
     history: chooseHistory({ auditors: [...historyOf(next).auditors, ...keys.auditors] }, next.history),
-    auditorServers: auditorServersFor(next, [...Object.entries(next.auditorServers ?? {}), ...servers]),
+    auditorServers: auditorServersFor([...Object.entries(next.auditorServers ?? {}), ...servers]),
     sealingKeys: mergeSealingKeys(
       next.sealingKeys?.filter(({ organisation }) => organisation !== name),
       sealingKey === undefined ? [] : [{ organisation: name, recipient: sealingKey }],

@@ -1,7 +1,6 @@
 // The part of a draft that concerns whole organisations.
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { knowsOwners } from "@destiny/node/genesis/admission";
 import type { Genesis, OrganisationRecord } from "@destiny/node/genesis/genesis";
 import { organisationsIn, recordsFor } from "@destiny/node/genesis/owners";
 import type { Intent } from "../intent.ts";
@@ -18,8 +17,6 @@ import { checkRetirement, withoutRetired } from "./retire.ts";
 /** Throws {@link ConfigurationError} if what the intent says of organisations does not fit the cluster. */
 export function checkOrganisations(epochs: readonly Genesis[], current: Genesis, intent: Intent): void {
   const { type, owner } = intent;
-  if (!knowsOwners(current) && (["admit", "retire", "record"].includes(type) || owner !== undefined))
-    throw new ConfigurationError("organisations need feature level 8: raise the level with destiny upgrade");
   if (owner !== undefined && !organisationsIn(current).includes(owner))
     throw unknownOrganisationError(current, owner);
   if (type === "admit") checkAdmission(epochs, current, intent.organisation);

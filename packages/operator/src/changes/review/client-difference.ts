@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { ANYONE } from "@destiny/node/genesis/access-rules";
-import { admissionTestOf, isClientChange, knowsOwners, namedKeysOf } from "@destiny/node/genesis/admission";
+import { admissionTestOf, namedKeysOf } from "@destiny/node/genesis/admission";
 import { keyWithName, mistakeInNames, namesIn, quoteName } from "@destiny/node/genesis/client-names";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis, GenesisClientPolicy } from "@destiny/node/genesis/genesis";
@@ -16,19 +16,11 @@ type Grants = Map<string, Set<string>>;
  */
 export function describeClientChanges(current: Genesis, next: Genesis): string[] {
   const before = withGateways(current, next);
-  const admits = admissionTestOf(next.admission);
-  const removes =
-    before.admission.type === "list"
-      ? !before.admission.clients.every(admits)
-      : next.admission.type === "list";
-  const warning =
-    "WARNING: the leases and locks of removed keys last until they expire. To end them at once needs feature level 4";
   return [
     ...describeOrganisationShares(current, next),
     ...describeAdmission(before, next),
     ...describeNames(current, next),
     ...describeAccess(before, next),
-    ...(removes && !knowsOwners(current) && !isClientChange(current, next) ? [warning] : []),
   ];
 }
 

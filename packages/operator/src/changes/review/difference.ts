@@ -1,6 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { namesIn, quoteName } from "@destiny/node/genesis/client-names";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
@@ -142,14 +141,10 @@ function workWarnings(current: Genesis, next: Genesis): string[] {
 
 function programWarnings(current: Genesis, next: Genesis): string[] {
   if (isDeepStrictEqual(current.service, next.service)) return [];
-  if (next.programDigest !== undefined) {
-    return rulesOf(parametersOf(next)).loadedDigests
-      ? []
-      : ["Below feature level 5, the digest omits packages and some forms of import"];
-  }
+  if (next.programDigest !== undefined) return [];
   return [
     "WARNING: the change names no digest of the program, so any code with this version can come into force. " +
-      "A digest needs feature level 4, and --program FILE or replicas that have the version",
+      "A digest needs --program FILE, or replicas that have the version",
   ];
 }
 

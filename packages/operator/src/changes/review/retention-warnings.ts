@@ -1,5 +1,6 @@
 import type { Parameters } from "@destiny/core/parameters";
-import { KINDS_IN_QUOTA, retentionsOf } from "@destiny/node/genesis/quota";
+import { configuredLimits } from "@destiny/core/replica/state/retention/retention";
+import { KINDS_IN_QUOTA } from "@destiny/node/genesis/quota";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 
 /** What each retention keeps, and what follows from a retention of 0. */
@@ -22,7 +23,7 @@ const NAMES_IN_QUOTA = {
 
 /** Tells the administrators what the retentions and the quota of a change will delete. */
 export function retentionWarnings(before: Partial<Parameters>, after: Partial<Parameters>): string[] {
-  const had = { ...retentionsOf(before), audit: before.retention?.audit ?? Number.POSITIVE_INFINITY };
+  const had = { ...configuredLimits(before), audit: before.retention?.audit ?? Number.POSITIVE_INFINITY };
   const named = { ...after.retention, history: after.historyBytesKept };
   const deletions = (Object.keys(KINDS) as (keyof typeof KINDS)[]).flatMap((kind) => {
     const [name, effect] = KINDS[kind];
@@ -41,8 +42,8 @@ export function retentionWarnings(before: Partial<Parameters>, after: Partial<Pa
 
 /** A retention that the change does not name follows the quota. */
 function quotaWarnings(before: Partial<Parameters>, after: Partial<Parameters>): string[] {
-  const had = retentionsOf(before);
-  const has = retentionsOf(after);
+  const had = configuredLimits(before);
+  const has = configuredLimits(after);
   return KINDS_IN_QUOTA.filter((kind) => has[kind] < had[kind] && after.retention?.[kind] === undefined).map(
     (kind) => `WARNING: all but the newest ${formatBytes(has[kind])} of ${NAMES_IN_QUOTA[kind]} are deleted`,
   );

@@ -1,13 +1,12 @@
-// Version 0.6.0 installed a program's sources and all packages. Clusters of that level still get this copy, and so does a
-// program that needs more than its modules, such as a native addon.
+// What is installed for a program that needs more than its version file, such as a native addon.
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { builtPathOf } from "@destiny/runtime/program/version-file/built-versions";
 import { splitProgram } from "@destiny/runtime/program/version-file/succession";
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
-import { UsageError } from "../../output/failure.ts";
-import { type Code, PACKAGES } from "../code.ts";
-import { isInside } from "../system.ts";
+import { UsageError } from "../output/failure.ts";
+import { type Code, PACKAGES } from "./code.ts";
+import { isInside } from "./system.ts";
 
 /** The files that a program loads, and all packages. A project's other files may hold secrets. Throws {@link UsageError}. */
 export function projectCopyOf(project: string, program: string): Code {

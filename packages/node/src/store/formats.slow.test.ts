@@ -1,0 +1,98 @@
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { brotliDecompressSync } from "node:zlib";
+import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
+import { afterEach, beforeEach, expect, test } from "vitest";
+import type { LogMark } from "./file/unit.ts";
+import { inspectStore } from "./inspection.ts";
+import { Store } from "./store.ts";
+
+let dir: string;
+
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), "store-formats-"));
+});
+
+afterEach(() => {
+  rmSync(dir, { recursive: true });
+});
+
+/** Makes a store of a fixture's files, and returns its folder. */
+function unpack(fixture: string, names: readonly string[]): string {
+  const path = join(dir, fixture);
+  mkdirSync(path, { mode: 0o700 });
+  for (const name of names) {
+    const packed = readFileSync(join(import.meta.dirname, "fixtures", fixture, `${name}.br`));
+    writeFileSync(join(path, name), brotliDecompressSync(packed));
+  }
+  return path;
+}
+
+function open(path: string, mark?: LogMark): Promise<Store> {
+  return Store.open({
+    dir: path,
+    cluster: "c".repeat(32),
+    replica: 1,
+    historyBytesMax: 1e6,
+    recall: async () => mark,
+    failed: (failure) => {
+      throw failure;
+    },
+  });
+}
+
+test("a store of format 3 is refused unchanged, and can be inspected", async () => {
+  const path = unpack("format-3", ["data.mdb"]);
+  const before = readFileSync(join(path, "data.mdb"));
+  await expect(open(path)).rejects.toThrow(/has format 3.*destiny migrate --check/);
+  expect(readFileSync(join(path, "data.mdb")).equals(before)).toBe(true);
+  const { records, checkpoint, damage } = await inspectStore(path);
+  expect([checkpoint?.seq, damage]).toEqual([192, []]);
+  expect(records.reduce((sum, lane) => sum + lane.records, 0)).toBe(0);
+});
+
+test("an old copy of a store is refused, and a new folder in its place is not", async () => {
+  let mark: LogMark | undefined;
+  const write = async (seq: number, folder: string): Promise<number[]> => {
+    const store = await open(join(dir, folder), mark);
+    store.append({ instance: 0, kind: 1, seq }, Uint8Array.of(seq));
+    await store.flush();
+    mark = { run: store.run, position: store.durablePosition };
+    const seqs = [...store.records()].map(({ key }) => key.seq);
+    return store.close().then(() => seqs);
+  };
+  await write(1, "own");
+  cpSync(join(dir, "own"), join(dir, "copy"), { recursive: true });
+  expect(await write(2, "own")).toEqual([1, 2]);
+  await expect(write(3, "copy")).rejects.toThrow(/old copy/);
+  expect([await write(7, "new"), await write(8, "new")]).toEqual([[7], [7, 8]]);
+  await expect(write(9, "own")).rejects.toThrow(/old copy/);
+});
+
+test("a file of whole nodes is read, and later nodes are differences to them", async () => {
+  const path = unpack("whole-nodes", ["data.mdb", "nodes.dat"]);
+  const withKeys = (keys: readonly number[], id: number, page: Uint8Array): Uint8Array =>
+    keys.reduce((bytes, each) => {
+      const key = Uint8Array.of(4, each);
+      return withEntry(bytes, findEntry(bytes, key), { key, value: new Uint8Array(500).fill(id + each) });
+    }, page);
+  const before = (id: number): Uint8Array => withKeys([1, 3, 5, 7], id, EMPTY_PAGE);
+  const after = (id: number): Uint8Array => withKeys([4], id, before(id));
+  const isThere = (store: Store, id: number, page: Uint8Array): boolean =>
+    Buffer.compare(store.nodes.read(id) ?? new Uint8Array(0), page) === 0;
+  const ids = Array.from({ length: 60 }, (_, at) => 31 + at);
+
+  const store = await open(path);
+  expect([store.loadCheckpoint()?.seq, store.nodes.end, store.nodes.left]).toEqual([2, 91, []]);
+  expect(ids.filter((id) => !isThere(store, id, before(id)))).toEqual([]);
+  for (const id of ids) store.nodes.write(id + 60, after(id), id);
+  const checkpoint = { seq: 3, cut: [], meta: new Uint8Array(0), pages: [], pageCount: 1 };
+  store.saveCheckpoint({ ...checkpoint, nodes: { end: 151, dropped: ids } });
+  await expect.poll(() => ids.filter((id) => store.nodes.read(id) !== undefined)).toEqual([]);
+  await store.close();
+
+  const again = await open(path);
+  expect(ids.filter((id) => !isThere(again, id + 60, after(id)))).toEqual([]);
+  await again.close();
+});
