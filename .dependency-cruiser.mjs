@@ -116,13 +116,6 @@ export default {
     ...insideGateway,
     intoReleased,
     {
-      name: "earlier-realm-on-demand",
-      comment: "A replica loads the realm of earlier rules only for a program that has such rules.",
-      severity: "error",
-      from: { path: [RUNTIME, NODE, OPERATOR], pathNot: [TESTS, `${RUNTIME}rule-sets/released/realm/`] },
-      to: { path: `${RUNTIME}rule-sets/released/realm/`, dynamic: false, dependencyTypesNot: ["type-only"] },
-    },
-    {
       name: "gateway-folder-has-a-layer",
       comment: "A new folder of the gateway needs its place in gatewayFolders.",
       severity: "error",

@@ -7,8 +7,8 @@ import { build } from "rolldown";
 const pathOf = (path) => fileURLToPath(new URL(`../packages/runtime/${path}`, import.meta.url));
 const LIST = pathOf("src/realm/shared-modules.ts");
 
-/** `folder` is the realm's folder in runtime/src. */
-export async function bundleRealm(folder) {
+/** Writes the script of the realm's inside. */
+export async function bundleRealm() {
   const shared = new Set();
   const sharing = {
     name: "shared-modules",
@@ -21,13 +21,13 @@ export async function bundleRealm(folder) {
     },
   };
   await build({
-    input: pathOf(`src/${folder}/inside/main.ts`),
+    input: pathOf("src/realm/inside/main.ts"),
     platform: "node",
     resolve: { conditionNames: ["source", "import"] },
     plugins: [sharing],
     transform: { target: "node26" },
     checks: { pluginTimings: false },
-    output: { file: pathOf(`dist/${folder}/inside.cjs`), format: "cjs", comments: { jsdoc: false } },
+    output: { file: pathOf("dist/realm/inside.cjs"), format: "cjs", comments: { jsdoc: false } },
   });
 }
 

@@ -24,7 +24,6 @@ const PROGRAMS = {
   client: ["destiny/src/index.ts"],
   command: commands("store/get"),
   replica: ["node/src/process/main.ts"],
-  earlier: ["runtime/src/rule-sets/released/realm/earlier-places.ts"],
   checker: ["check/src/campaign/worker-main.ts"],
   operator: commands(
     "inspect/status",
@@ -102,7 +101,7 @@ const pathOf = (id) => relative(ROOT, id).replaceAll(sep, posix.sep);
 const outputOf = (path) => path.replace("/src/", "/dist/").replace(/\.ts$/, "");
 
 /** The files that packages/destiny/bundle-browser.mjs and bundle-realm.mjs compile. */
-const BUNDLED = /^packages\/(destiny\/src\/browser|runtime\/src\/(rule-sets\/released\/)?realm\/inside)\//;
+const BUNDLED = /^packages\/(destiny\/src\/browser|runtime\/src\/realm\/inside)\//;
 
 /** The source files of a package. */
 function sourcesOf(name) {
@@ -204,7 +203,7 @@ const { output } = await build({
   },
 });
 
-await Promise.all(["realm", "rule-sets/released/realm"].map(bundleRealm));
+await bundleRealm();
 await bundleUrlLibrary(licencesOf);
 
 // Files of sources that were deleted or renamed would otherwise be packed.

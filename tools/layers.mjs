@@ -163,7 +163,8 @@ export const runtimeFolderMayImport = inOrder([
   "instrumentation",
   "determinism",
   "realm",
-  "rule-sets",
+  "placement",
+  "conversions",
   "execution",
   "upgrades",
 ]);
@@ -171,7 +172,6 @@ export const runtimeFolderMayImport = inOrder([
 /** The subfolders of the runtime's folders that have an order, as in `nodeSubfolders`. */
 export const runtimeSubfolders = {
   determinism: ["built-ins", "portable", "output", "guard"],
-  "rule-sets": ["conversions", "current", "released"],
   upgrades: ["approval", "edits"],
 };
 
@@ -201,15 +201,7 @@ export const releasedSeams = {
   ],
   signer: ["journal/journal-record", "journal/journal-scan"],
   client: ["session/requests/request-signer", "session/sending/submissions"],
-  runtime: [
-    "rule-sets/placement",
-    "instrumentation/instrument",
-    "realm/inside/metering/runtime",
-    "realm/inside/patterns/compiled-patterns",
-    "realm/inside/patterns/last-match",
-  ],
   node: ["process/facts/ask-facts", "store/open-log", "transport/clients/client-port"],
-  destiny: ["testing/earlier-rules"],
   cli: ["install/choose-code"],
   testkit: ["state/model-state"],
 };

@@ -1,4 +1,4 @@
-import { warningOfRepeatedConversion } from "@destiny/runtime/rule-sets/conversions/repeated-conversions";
+import { warningOfRepeatedConversion } from "@destiny/runtime/conversions/repeated-conversions";
 import { expect, test } from "vitest";
 import { collection, defineService } from "./index.ts";
 import { testService } from "./testing.ts";

@@ -1,8 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
+import { Preparer } from "@destiny/runtime/conversions/preparer";
 import { describeEffects } from "@destiny/runtime/execution/upgrade-effects";
-import { Preparer } from "@destiny/runtime/rule-sets/conversions/preparer";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import { collection, command, defineService } from "./index.ts";

@@ -4,7 +4,7 @@ import { COLLECTION_LIMITS } from "@destiny/core/service/collections/limits";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { Preparer } from "@destiny/runtime/rule-sets/conversions/preparer";
+import { Preparer } from "@destiny/runtime/conversions/preparer";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { collection, defineService } from "./index.ts";
 

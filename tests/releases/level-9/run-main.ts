@@ -16,7 +16,7 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { prepareForProgram } from "@destiny/runtime/execution/guard-process";
 import { loadService } from "@destiny/runtime/loading/load-service";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { keyOf, request, Stage, timed } from "@destiny/testkit/time/stage";

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -9,7 +10,8 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
-import { CURRENT_HOSTING, lineInRealm, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
+import { lineInRealm, placeInRealm } from "@destiny/runtime/placement/placement";
+import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import type { SimulatedClient } from "@destiny/testkit/simulated-client";
 import { Simulation } from "@destiny/testkit/simulation";
@@ -52,10 +54,10 @@ const paymentModules = modulesOf(
 const PAYMENTS: Application = {
   create() {
     const version = present(lineInRealm(paymentModules)?.at(-1), "a service in the realm");
-    const placed = present(CURRENT_HOSTING.place(paymentModules, version, NEW_VERSION), "a place");
+    const placed = placeInRealm(paymentModules, version);
     if (typeof placed === "string") throw new Error(placed);
-    const service = new placed.Service(placed);
-    tellLevels(service.state, NEW_VERSION, {});
+    const service = new RealmService(placed);
+    tellLevels(service.state, { featureLevel: NEWEST_FEATURE_LEVEL }, {});
     return service;
   },
   first: encodeJson(["open", Array.from({ length: ACCOUNTS }, (_, at) => `account-${at}`)]),

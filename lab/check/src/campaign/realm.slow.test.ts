@@ -1,7 +1,9 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Service } from "@destiny/core/service/interface/service";
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
-import { CURRENT_HOSTING, lineInRealm, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
+import { lineInRealm, placeInRealm } from "@destiny/runtime/placement/placement";
+import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { AccountsWorkload } from "../callers/accounts-workload.ts";
@@ -40,10 +42,10 @@ const SEEDS_MAX = 60;
 class RealmWorkload extends AccountsWorkload {
   override createService(): Service {
     const version = present(lineInRealm(source)?.at(-1), "a service in the realm");
-    const placed = present(CURRENT_HOSTING.place(source, version, NEW_VERSION), "a place");
+    const placed = placeInRealm(source, version);
     if (typeof placed === "string") throw new Error(placed);
-    const service = new placed.Service(placed);
-    tellLevels(service.state, NEW_VERSION, {});
+    const service = new RealmService(placed);
+    tellLevels(service.state, { featureLevel: NEWEST_FEATURE_LEVEL }, {});
     return service;
   }
 }

@@ -1,10 +1,10 @@
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { Proposal } from "@destiny/operator/changes/proposal";
 import { type ProgramModule, type TraceOptions, traceProgram } from "@destiny/runtime/loading/program-trace";
 import { sourceDigestOf } from "@destiny/runtime/loading/source-digest";
 import { describeModuleDifference } from "@destiny/runtime/program/version-file/module-difference";
 import { outlineOf } from "@destiny/runtime/program/version-file/outline";
-import { digestAt, hasDigest } from "@destiny/runtime/program/version-file/version-digest";
+import { hasDigest, versionDigestOf } from "@destiny/runtime/program/version-file/version-digest";
 import { isVersionFile } from "@destiny/runtime/program/version-file/version-file";
 import { Failure } from "../output/failure.ts";
 
@@ -24,7 +24,6 @@ export function checkProgram(
   load = false,
 ): CheckedProgram {
   const named = proposal.next?.programDigest;
-  const levels = parametersOf(proposal.next ?? current);
   // A digest that is in force may have an older form.
   const isInForce = named === current.programDigest;
   if (isInForce && named === sourceDigestOf(file)) return {};
@@ -33,7 +32,7 @@ export function checkProgram(
     ...(!load && readingOf(proposal, isInForce)),
     execArgv: process.execArgv,
   });
-  const digest = digestAt(levels, modules);
+  const digest = versionDigestOf(modules);
   if (digest === named || (isInForce && hasDigest(modules, named))) return { modules };
   const advice = adviceFor(proposal, modules, load || isVersionFile(file));
   return {

@@ -6,7 +6,7 @@ import type { ChangeProgress } from "@destiny/operator/changes/progress";
 import type { Proposal } from "@destiny/operator/changes/proposal";
 import type { Survey } from "@destiny/operator/changes/survey";
 import type { WatchOptions } from "@destiny/operator/changes/watch";
-import { UNFIT_ADVICE } from "@destiny/runtime/rule-sets/conversions/preparer";
+import { UNFIT_ADVICE } from "@destiny/runtime/conversions/preparer";
 import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import type { ChangeOptions } from "./change-options.ts";

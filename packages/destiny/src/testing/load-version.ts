@@ -1,8 +1,8 @@
 import { fileURLToPath } from "node:url";
 import { matchContracts } from "@destiny/core/service/versions/alike";
 import { importVersion } from "@destiny/runtime/loading/load-service";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { readVersion } from "@destiny/runtime/program/version-file/version-file";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
 import type { Service } from "../define-service.ts";
 import { toDestinyError } from "../errors.ts";
 
@@ -20,7 +20,7 @@ export async function loadVersion<Names extends string = string>(
     const { modules } = readVersion(file instanceof URL ? fileURLToPath(file) : file);
     const service = await importVersion(modules);
     if (!modules[0]?.sharesGlobals) matchContracts(service.contract);
-    await noteModules(service, () => modules);
+    noteModules(service, () => modules);
     return service as never;
   } catch (error) {
     throw toDestinyError(error);

@@ -4,10 +4,11 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { matchContracts } from "@destiny/core/service/versions/alike";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { type ProgramModule, traceProgram } from "@destiny/runtime/loading/program-trace";
+import { type ModuleSource, sourceOf } from "@destiny/runtime/placement/module-sources";
+import { needsRealm, placeInRealm } from "@destiny/runtime/placement/placement";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
 import { joinPrograms, splitProgram } from "@destiny/runtime/program/version-file/succession";
-import { ENTERED, type ModuleSource, type Placed } from "@destiny/runtime/rule-sets/current/hosting";
-import { hostingOf, sourceOf } from "@destiny/runtime/rule-sets/placement";
+import type { RealmVersion } from "@destiny/runtime/realm/realm-program";
 import { DEFINITION_SITES } from "../definition-sites.ts";
 
 /** A frame of the code that loads a module. */
@@ -19,18 +20,16 @@ const TEST_IMPORT = /["'](destiny\/testing|node:test|vitest)["']/;
 /** A trace costs a process, so all tests share its result. */
 const traces = new Map<string, ProgramModule[]>();
 const joinedModules = new WeakMap<ServiceVersion, ModuleSource>();
-const places = new WeakMap<ServiceVersion, Placed | string | undefined>();
+const places = new WeakMap<ServiceVersion, RealmVersion | string>();
 
 /**
  * The counterpart in the realm of a service that a test has imported; undefined if the test's own object is to run.
  * `realm` is the test's option. Throws a `ConfigurationError` if the service should run in the realm and cannot.
  */
-export function placeForTest(version: ServiceVersion, realm: boolean | undefined): Placed | undefined {
-  const hosting = hostingOf(version);
-  // Tests of earlier rules may rely on spies and mocks, which do not reach the realm.
-  if (!(realm ?? (hosting.needsRealm(version) && hasModules(version)))) return undefined;
-  const levels = { ...ENTERED, sharedGlobals: sourceOf(version)?.()[0]?.sharesGlobals };
-  const place = places.get(version) ?? hosting.place(() => modulesOf(version), version, levels, version);
+export function placeForTest(version: ServiceVersion, realm: boolean | undefined): RealmVersion | undefined {
+  if (!(realm ?? (needsRealm(version) && hasModules(version)))) return undefined;
+  const parameters = { sharedGlobals: sourceOf(version)?.()[0]?.sharesGlobals };
+  const place = places.get(version) ?? placeInRealm(() => modulesOf(version), version, parameters, version);
   places.set(version, place);
   if (typeof place !== "string") return place;
   throw new ConfigurationError(
@@ -43,7 +42,7 @@ export function placeForTest(version: ServiceVersion, realm: boolean | undefined
 export function afterRunning(next: ServiceVersion, running: ServiceVersion): ServiceVersion {
   if (next.inPlace === undefined || !isSameService(next.inPlace.follows, running)) return next;
   const joined = next.inPlace.after(running);
-  if (hostingOf(next).needsRealm(next)) matchContracts(joined.contract);
+  if (needsRealm(next)) matchContracts(joined.contract);
   if (hasModules(next) && hasModules(running))
     joinedModules.set(joined, () => joinPrograms(splitProgram(modulesOf(next)).own, modulesOf(running)));
   return joined;

@@ -33,25 +33,23 @@ import { accountOf, type User, userIdOf } from "@destiny/core/wire/clients/user-
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClientNames } from "@destiny/node/genesis/genesis";
+import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
+import { DataCheck } from "@destiny/runtime/conversions/data-check";
+import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/conversions/preparer";
+import { warningsOfSealed } from "@destiny/runtime/conversions/sealed-changes";
 import { SavedBuiltIns } from "@destiny/runtime/determinism/built-ins/saved-built-ins";
 import {
   guardStoredFunctions,
   withDeterminismGuard,
 } from "@destiny/runtime/determinism/guard/determinism-guard";
+import { setGuardPolicy } from "@destiny/runtime/determinism/guard/guard-policy";
 import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
 import { runGuarded } from "@destiny/runtime/determinism/guard/guarded-invocation";
 import { setFunctionObserver } from "@destiny/runtime/determinism/output/function-observer";
 import { installPortableBuiltIns } from "@destiny/runtime/determinism/portable/portable-built-ins";
-import { inScope, isPortableScope, setPortable } from "@destiny/runtime/program/command-scope";
+import { inScope } from "@destiny/runtime/program/command-scope";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
-import { CallUpgrade } from "@destiny/runtime/rule-sets/conversions/call-upgrade";
-import { DataCheck } from "@destiny/runtime/rule-sets/conversions/data-check";
-import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/rule-sets/conversions/preparer";
-import { warningsOfSealed } from "@destiny/runtime/rule-sets/conversions/sealed-changes";
-import { ENTERED, NEW_VERSION } from "@destiny/runtime/rule-sets/current/hosting";
-import { hostingOf, takesUnfitData, testedFunctionInScript } from "@destiny/runtime/rule-sets/placement";
 import { DroppedReferences } from "./dropped-references.ts";
-import { EARLIER_OPTIONS } from "./earlier-rules.ts";
 import { TestedVersion } from "./tested-version.ts";
 
 const CONSOLE_METHODS = ["log", "info", "debug", "warn", "error", "dir", "table", "trace"] as const;
@@ -197,7 +195,7 @@ export class TestReplica {
       this.#guarded(
         () =>
           tryConversion(running, next.version) ??
-          (takesUnfitData(next) ? null : new DataCheck().complete(calls.triedOn(running))) ??
+          new DataCheck().complete(calls.triedOn(running)) ??
           (prepares ? this.#prepare({ line: line.slice(place), converters }) : null) ??
           runConversion(running, next.version),
       ),
@@ -214,7 +212,7 @@ export class TestReplica {
 
   /** Builds the next version's indexes and sums. Returns which entries do not fit, or null. */
   #prepare(code: PreparedCode): string | null {
-    const preparer = new Preparer(this.#service, NEWEST_FEATURE_LEVEL);
+    const preparer = new Preparer(this.#service);
     while (!preparer.step(0, () => code))
       if (this.#service.state.background?.preparation?.phase() === "settled")
         return listUnfit(present(preparer.progress ?? undefined, "a preparation")).join("; ");
@@ -309,14 +307,8 @@ export class TestReplica {
   /** Runs code of the service under the guard. Undoes changes to the built-ins, and then throws. */
   #guarded<Result>(run: () => Result): Result {
     return withDeterminismGuard(() => {
-      const standIn = this.#realm ? undefined : testedFunctionInScript;
-      const removePortableBuiltIns = installPortableBuiltIns(isPortableScope, standIn);
-      const wasPortable = setPortable(true);
-      const { rules, allow = [] } = this.#service;
-      const options = { rules, allow, ...EARLIER_OPTIONS };
-      const restoreGuard = hostingOf(options)
-        .guardOf(this.#realm ? ENTERED : NEW_VERSION, options, () => undefined)
-        .install();
+      const removePortableBuiltIns = installPortableBuiltIns();
+      const restoreGuard = setGuardPolicy({ allow: this.#service.allow ?? [] });
       const observer = setFunctionObserver((_, error) => {
         this.#thrown = error;
       });
@@ -331,7 +323,6 @@ export class TestReplica {
         } finally {
           restoreConsole();
           setFunctionObserver(observer);
-          setPortable(wasPortable);
           restoreGuard();
           removePortableBuiltIns();
         }

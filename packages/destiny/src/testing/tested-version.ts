@@ -27,7 +27,7 @@ export class TestedVersion {
   constructor(imported: ServiceVersion, realm: boolean | undefined) {
     const placed = placeForTest(imported, realm);
     // The guard gives the modules a replica's time zone.
-    const inRealm = placed && withDeterminismGuard(() => new placed.Service(placed));
+    const inRealm = placed && withDeterminismGuard(() => new RealmService(placed));
     this.#imported = imported;
     this.service = inRealm ?? imported.create();
     this.#check = inRealm && new DependenceCheck(inRealm);

@@ -7,7 +7,7 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { lastingOf } from "@destiny/core/wire/statement";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
-import { SLICE_MILLIS } from "@destiny/runtime/rule-sets/conversions/data-check";
+import { SLICE_MILLIS } from "@destiny/runtime/conversions/data-check";
 import { flawOfChange, flawOfExternalSigners, flawOfSigner } from "../configuration/change-flaws.ts";
 import { readNextKeys } from "../configuration/machine-keys.ts";
 import { hostKeysIn, nextConfigurationOf, nextSignerOf } from "../configuration/next-keys.ts";

@@ -9,7 +9,7 @@ import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { digestOf as hash } from "@destiny/crypto/hash/sha256";
 import { removeDeterminismGuard } from "@destiny/runtime/determinism/guard/determinism-guard";
 import { wholeStackOf } from "@destiny/runtime/determinism/output/hidden-stacks";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { pino } from "pino";
 import { expect, onTestFinished, test } from "vitest";
 import type { Genesis } from "../genesis/genesis.ts";
@@ -25,7 +25,7 @@ const content = `import { collection, defineService } from "destiny";
 
 test(`at most ${FUNCTIONS_MAX} functions lead from the execution of a slot to a command`, () => {
   const version = defineService({ name: "deep", rules: "0.7", initial: () => ({}), commands: {} });
-  void noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
+  noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
   const watched = new WatchedService({ replica: 0, parent: null, logger: pino({ level: "silent" }) });
   onTestFinished(() => watched.close());
   onTestFinished(removeDeterminismGuard);

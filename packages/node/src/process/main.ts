@@ -6,11 +6,10 @@ import { prepareForProgram } from "@destiny/runtime/execution/guard-process";
 import { checkLanguage } from "@destiny/runtime/execution/placed-service";
 import { keepFirstEnvironment } from "@destiny/runtime/loading/first-environment";
 import { loadService } from "@destiny/runtime/loading/load-service";
+import { modulesOfLastTwo, modulesToImport, needsImport } from "@destiny/runtime/placement/placement";
 import { openSummaries } from "@destiny/runtime/program/version-file/summary-cache";
 import { isVersionFile } from "@destiny/runtime/program/version-file/version-file";
 import { openTranslations } from "@destiny/runtime/realm/translations";
-import { modulesOfLastTwo } from "@destiny/runtime/rule-sets/current/hosting";
-import { modulesToImport, needsImport } from "@destiny/runtime/rule-sets/placement";
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { rememberedProgram } from "../configuration/service-memory.ts";
@@ -39,7 +38,7 @@ function programToRun(args: readonly string[]): string | undefined {
 /** The folder's last epoch. Throws if Node's options do not allow its service, which may not even load with them. */
 function runnableEpochOf(directory: string): Genesis {
   const epoch = present(readEpochs(directory).at(-1), "the genesis");
-  checkLanguage(epoch);
+  checkLanguage();
   return epoch;
 }
 
@@ -57,7 +56,7 @@ async function runProgram(program: string): Promise<never> {
   openTranslations(directory, program);
   if (directory !== undefined) openSummaries(directory);
   const epoch = directory === undefined ? undefined : runnableEpochOf(directory);
-  const inRealm = epoch && (await prepareForProgram(modulesOf(program), epoch));
+  const inRealm = epoch && prepareForProgram(modulesOf(program), epoch);
   keepFirstEnvironment(process.env);
   if (inRealm && !needsImport(inRealm)) return replicaProgram({ service: inRealm });
   // A process without a folder only describes the program.

@@ -6,15 +6,15 @@ import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "@destiny/runtime/determinism/portable/portable-powers";
-import { mayBeginOutside } from "@destiny/runtime/execution/foreseen-places";
+import { runsOutside } from "@destiny/runtime/execution/foreseen-places";
 import { checkForFounding, translateForFounding } from "@destiny/runtime/execution/founding-check";
-import { hardenWhenShared, shareBuiltIns, useFeatureLevel } from "@destiny/runtime/execution/guard-process";
+import { hardenWhenShared, shareBuiltIns, useCommonSettings } from "@destiny/runtime/execution/guard-process";
 import { guardService } from "@destiny/runtime/execution/guard-service";
 import { describeEffects } from "@destiny/runtime/execution/upgrade-effects";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "@destiny/runtime/program/program";
 import { saveSummaries } from "@destiny/runtime/program/version-file/summary-cache";
 import { openTranslations, saveTranslations } from "@destiny/runtime/realm/translations";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
 import type { ProgramCode } from "@destiny/runtime/upgrades/approval/approved-code";
 import { inspectProgram, modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { EditedPrograms, type EditQuestion } from "@destiny/runtime/upgrades/edits/edited-programs";
@@ -23,7 +23,6 @@ import { surviveHangups } from "@destiny/system/process/hangup";
 import { Countdown } from "@destiny/system/time/running-time";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
-import { parametersOf } from "../genesis/genesis.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import {
   CONTINUES_STATE,
@@ -138,7 +137,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
       if (edits === undefined) checkNoOpenEdit(dirname(configuration.directory), configuration.genesis);
       checkAndRecordService(configuration, replicated, program);
       if (service !== undefined) {
-        useFeatureLevel(parametersOf(configuration.genesis));
+        useCommonSettings();
         checkAndRecordRuntime(configuration);
       }
       const openSocket = wanSocketOpener(argv.slice(2), configuration.member);
@@ -204,7 +203,7 @@ async function sendServiceId(program: Program): Promise<never> {
 
 async function sendFoundingFacts(program: Program): Promise<void> {
   const modules = modulesOf(present(process.argv[1], "the program's file"));
-  await noteModules(program, modules);
+  noteModules(program, modules);
   const warnings = [
     checkForFounding(program, modules),
     "warningOfUploads" in program ? program.warningOfUploads?.() : undefined,
@@ -212,7 +211,7 @@ async function sendFoundingFacts(program: Program): Promise<void> {
   for (const warning of warnings) if (warning !== undefined) process.send?.({ warning });
   if ("previous" in program && program.previous)
     process.send?.({ effects: describeEffects([program.previous, program]) });
-  if (mayBeginOutside(program)) process.send?.(OUTSIDE_REALM);
+  if (runsOutside(program)) process.send?.(OUTSIDE_REALM);
   if (process.argv.includes(`--${WITH_TRANSLATIONS}`))
     process.send?.({ translations: translateForFounding(program) ?? "" });
 }

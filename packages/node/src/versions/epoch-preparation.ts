@@ -1,46 +1,35 @@
 import type { Service } from "@destiny/core/service/interface/service";
-import { isPreparedAt } from "@destiny/core/service/interface/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { describeEffects } from "@destiny/runtime/execution/upgrade-effects";
 import {
   describePreparation,
   listUnfit,
   type PreparedCode,
   Preparer,
-} from "@destiny/runtime/rule-sets/conversions/preparer";
+} from "@destiny/runtime/conversions/preparer";
+import { describeEffects } from "@destiny/runtime/execution/upgrade-effects";
 import { EDIT_REFUSED } from "@destiny/runtime/upgrades/edits/service-edit";
 import type { HostLog } from "@destiny/system/host-log";
-import { type Genesis, parametersOf } from "../genesis/genesis.ts";
 
 /** Prepares an epoch's service for the pending change, and tells operators how far that has come. */
 export class EpochPreparation {
   readonly #preparer: Preparer;
-  readonly #epoch: Genesis;
   #effects: string[] | undefined;
-  readonly #running: Service;
   readonly #log: HostLog;
   readonly #isEditing: boolean;
   /** The serial number of the last change whose unfit entries are in the log. */
   #logged = 0;
 
   /** With `isEditing`, unfit entries refuse the change, as `destiny up --watch` does not wait. */
-  constructor(running: Service, epoch: Genesis, log: HostLog, isEditing: boolean) {
-    this.#epoch = epoch;
-    this.#preparer = new Preparer(running, parametersOf(epoch).featureLevel);
-    this.#running = running;
+  constructor(running: Service, log: HostLog, isEditing: boolean) {
+    this.#preparer = new Preparer(running);
     this.#log = log;
     this.#isEditing = isEditing;
   }
 
   /** What an upgrade to the program's newest version would do. `line` begins with the epoch's version. */
   effectsOf(line: readonly ServiceVersion[]): string[] {
-    this.#effects ??= describeEffects(line, parametersOf(this.#epoch).featureLevel);
+    this.#effects ??= describeEffects(line);
     return this.#effects;
-  }
-
-  /** Whether a switch to this service compares the indexes beforehand. */
-  prepares(next: Service): boolean {
-    return [this.#running, next].every((each) => isPreparedAt(parametersOf(this.#epoch).featureLevel, each));
   }
 
   /** As `Preparer.step`. */

@@ -5,12 +5,13 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { Conversion } from "@destiny/core/replica/state/members/epoch-state";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
-import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { tellLevels } from "@destiny/core/service/interface/tell-levels";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Change } from "@destiny/core/wire/members/change";
+import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
+import { DataCheck } from "@destiny/runtime/conversions/data-check";
 import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
 import { type ForeseenPlaces, foreseePlaces } from "@destiny/runtime/execution/foreseen-places";
 import { guardForGenesis } from "@destiny/runtime/execution/guard-service";
@@ -18,24 +19,13 @@ import { lastingState } from "@destiny/runtime/execution/lasting-state";
 import {
   createPlaced,
   evaluatedAnew,
-  flawOfLanguage,
   flawOfPlace,
   workLimitOf,
 } from "@destiny/runtime/execution/placed-service";
 import { flawOfStack } from "@destiny/runtime/execution/stack-check";
 import { isInstance, type Program, STORE_PROGRAM } from "@destiny/runtime/program/program";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
-import type { CallUpgrade } from "@destiny/runtime/rule-sets/conversions/call-upgrade";
-import { DataCheck } from "@destiny/runtime/rule-sets/conversions/data-check";
-import type { GuardListener } from "@destiny/runtime/rule-sets/current/hosting";
-import {
-  callUpgradeOf,
-  changesRules,
-  flawOfData,
-  hostingOf,
-  takesStaleIndexes,
-} from "@destiny/runtime/rule-sets/placement";
-import { ApprovedCode, loadedDigestAt } from "@destiny/runtime/upgrades/approval/approved-code";
+import { ApprovedCode } from "@destiny/runtime/upgrades/approval/approved-code";
 import { KeptVersions } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { EditedIndexes } from "@destiny/runtime/upgrades/edits/edited-indexes";
 import type { ServiceEdit } from "@destiny/runtime/upgrades/edits/service-edit";
@@ -63,7 +53,6 @@ interface OpenEpoch {
   readonly service: Service;
   /** The service's own state, without the replica's wrappers. */
   readonly state: PagedState;
-  readonly listener: GuardListener;
   readonly made: Service;
   readonly preparation: EpochPreparation;
 }
@@ -116,8 +105,7 @@ export class ServiceVersions {
   /** The digests that the machine reports, from which `destiny upgrade --service` takes one. */
   get digests(): { programDigest: string | undefined; loadedDigest: string | undefined } {
     const { code } = this.#options;
-    const loaded =
-      this.#own.ids.length > 1 ? code && loadedDigestAt(code, this.#runningEpoch?.genesis) : undefined;
+    const loaded = this.#own.ids.length > 1 ? code?.loadedDigest() : undefined;
     return { programDigest: code?.sourceDigest, loadedDigest: loaded instanceof Error ? undefined : loaded };
   }
 
@@ -127,7 +115,7 @@ export class ServiceVersions {
     if (open === null) return { outsideRealm: [] };
     const line = this.#own.line.slice(open.place);
     const effects = line.length > 1 && { effects: open.preparation.effectsOf(line) };
-    return { ...foreseePlaces([open.version, ...line.slice(1)], open.genesis), ...effects };
+    return { ...foreseePlaces([open.version, ...line.slice(1)]), ...effects };
   }
 
   /** For each version, the most work of a call; null without such a limit. */
@@ -165,28 +153,23 @@ export class ServiceVersions {
       parametersOf(genesis).featureLevel,
       (edits ?? programOf) !== undefined,
     );
-    const listener =
-      this.#runningEpoch?.place === place ? this.#runningEpoch.listener : hostingOf(made).listenerOf(log);
     let { service } = convertible;
     if (!(made instanceof KeyValue)) {
       const guarded = guardForGenesis(service, genesis, log, {
         allow: made.allow ?? [],
-        rules: made.rules,
-        ...listener,
         isInRealm: made instanceof RealmService,
-        isDefined: made.state.view !== undefined,
       });
       service = watch?.(guarded, made) ?? guarded;
       // An upgrade repairs the indexes, so a program with a later version must be able to start.
-      const mayRefuse = line.length <= 1 && !takesStaleIndexes(parametersOf(genesis));
-      const readsWithSlot = made instanceof RealmService ? made.readsWithSlot : { verified: true };
-      const isPrepared = this.#runningEpoch?.preparation.prepares(made);
+      const mayRefuse = line.length <= 1;
+      const readsWithSlot = { verified: !(made instanceof RealmService) };
+      const isPrepared = this.#runningEpoch !== null;
       service = { ...(this.#indexes?.wrap(service, mayRefuse, isPrepared) ?? service), readsWithSlot };
     }
     const { state } = made;
-    const preparation = new EpochPreparation(made, genesis, log, edits !== undefined);
+    const preparation = new EpochPreparation(made, log, edits !== undefined);
     const code = { place, version, convertible };
-    this.#runningEpoch = { ...code, genesis, service, state, listener, made, preparation };
+    this.#runningEpoch = { ...code, genesis, service, state, made, preparation };
     this.#conversionFailure = null;
     this.#lastTrial = null;
     this.dataCheck.end();
@@ -318,7 +301,7 @@ export class ServiceVersions {
     const passed = this.#own.line.slice(running.place, this.#own.indexOf(next) + 1);
     const { line, converters } = evaluatedAnew(passed, next);
     running.convertible.follow([...line, ...this.#own.line.slice(running.place + line.length)], converters);
-    return callUpgradeOf(line, next, scheduled);
+    return new CallUpgrade(line, scheduled);
   }
 
   #runTrial(running: OpenEpoch, place: number, prepare: () => CallUpgrade): string | null {
@@ -328,7 +311,7 @@ export class ServiceVersions {
       const failure =
         calls.flaw() ??
         calls.withResources(() => tryConversion(running.convertible, this.#own.nameAt(place))) ??
-        flawOfData(this.dataCheck, calls.triedOn(running.convertible), running.genesis, this.#options.log);
+        this.dataCheck.resume(calls.triedOn(running.convertible));
       if (failure === null) return this.dataCheck.progress;
       const end = performance.now();
       this.#lastTrial = { place, failure, until: end + CACHE_TIME_FACTOR * (end - start) };
@@ -345,12 +328,12 @@ export class ServiceVersions {
     const before = this.#runningEpoch && parametersOf(this.#runningEpoch.genesis);
     const levels = parametersOf(next);
     const origin = { founding: next.founding, continues: true };
-    if (before && place === this.#runningEpoch?.place && this.#keepsRules(before, levels)) return null;
+    const isRunning = place === this.#runningEpoch?.place;
+    // A raise needs no new service, whose `initial` could set variables that the running service reads.
+    if (isRunning && (!this.#sharedState || before?.featureLevel === levels.featureLevel)) return null;
     try {
       tellLevels(this.#sharedState ?? this.#own.create(place).state, levels, origin);
-      return place === this.#runningEpoch?.place
-        ? this.#runningEpoch.listener.flawAt(levels, this.#own.line[place]?.rules)
-        : flawOfPlace(this.#own.line[place], next);
+      return isRunning ? null : flawOfPlace(this.#own.line[place]);
     } catch (error) {
       return errorText(error);
     } finally {
@@ -362,13 +345,6 @@ export class ServiceVersions {
     const open = this.#runningEpoch;
     const place = this.#own.indexOf(next);
     const version = place === open?.place ? open.version : this.#own.line[place];
-    if (version === undefined) return null;
-    return flawOfLanguage(parametersOf(next), version) ?? flawOfStack(version, next);
-  }
-
-  /** Such a change needs no new service, whose `initial` could set variables that the running service reads. */
-  #keepsRules(before: ServiceLevels, next: ServiceLevels): boolean {
-    if (before.featureLevel === next.featureLevel) return true;
-    return !this.#sharedState && !changesRules(before, next);
+    return version === undefined ? null : flawOfStack(version);
   }
 }

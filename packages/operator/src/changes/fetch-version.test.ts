@@ -6,10 +6,10 @@ import { DecodeError } from "@destiny/core/wire/reader";
 import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { encodePieceRequest, PIECE_BYTES, versionSource } from "@destiny/node/host/history/version-source";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { STORE_PROGRAM } from "@destiny/runtime/program/program";
 import { versionDigestOf } from "@destiny/runtime/program/version-file/version-digest";
 import { encodeVersion } from "@destiny/runtime/program/version-file/version-file";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
 import {
   KeptVersions,
   keptFile,
@@ -74,7 +74,7 @@ test("a replica keeps only approved code under a digest, and removes the oldest 
   );
   const keep = (approved: string, running = approved): string => {
     const version = { ...STORE_PROGRAM, ...service };
-    void noteModules(version, () => modulesOf(running));
+    noteModules(version, () => modulesOf(running));
     kept.keep(approving(approved), version);
     return join(parent, keptFile(approving(approved).programDigest));
   };

@@ -6,7 +6,7 @@ import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { hardenWhenShared, prepareForProgram } from "@destiny/runtime/execution/guard-process";
 import { requestStack } from "@destiny/runtime/execution/stack-check";
 import { loadService } from "@destiny/runtime/loading/load-service";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { inspectProgram, modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import type { Execution } from "./replay-log.ts";
 
@@ -34,10 +34,10 @@ export async function openService(
   genesis: Genesis,
   { program, assumed, directory, executesCommands = true, log }: OpenServiceOptions,
 ): Promise<Execution> {
-  if (program !== undefined) await prepareForProgram(modulesOf(program), genesis);
+  if (program !== undefined) prepareForProgram(modulesOf(program), genesis);
   const loaded =
     program === undefined ? undefined : await Promise.race([interceptReplicaProgram(), loadService(program)]);
-  if (program && loaded) await noteModules(loaded, modulesOf(program));
+  if (program && loaded) noteModules(loaded, modulesOf(program));
   const served = () => interceptReplicaProgram(loaded);
   const inspected =
     program && loaded && directory

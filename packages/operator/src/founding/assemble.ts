@@ -108,7 +108,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     start,
     replicas: [],
     service: service && { name: service.name, version: service.version },
-    programDigest: plan.pinProgram && plan.program ? pinnedDigestOf(plan.program, parameters) : undefined,
+    programDigest: plan.pinProgram && plan.program ? pinnedDigestOf(plan.program) : undefined,
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
     history: chooseHistory(plan.history),

@@ -4,6 +4,7 @@ import { interceptReplicaProgram } from "@destiny/node/process/replica-program";
 import { hardenWhenShared, prepareForProgram } from "@destiny/runtime/execution/guard-process";
 import { importVersion, loadService } from "@destiny/runtime/loading/load-service";
 import { sourceDigestOf } from "@destiny/runtime/loading/source-digest";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import {
   describeService,
   describeVersions,
@@ -15,7 +16,6 @@ import {
 import type { ProgramModule } from "@destiny/runtime/program/version-file/program-module";
 import { programsIn } from "@destiny/runtime/program/version-file/succession";
 import { findByDigest, hasSameSources } from "@destiny/runtime/program/version-file/version-digest";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
 import { keptNameOf, keptNamesOf } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { CarriedCode, type CodePlaces, type FoundVersion } from "../export/carried-code.ts";
@@ -198,18 +198,18 @@ function describeEpoch({ epoch = 0, service }: Genesis): string {
 }
 
 async function loadFile(file: string, epoch: Genesis): Promise<Program> {
-  await prepareForProgram(modulesOf(file), epoch);
+  prepareForProgram(modulesOf(file), epoch);
   const program = await Promise.race([interceptReplicaProgram(), loadService(file)]);
-  await noteModules(program, modulesOf(file));
+  noteModules(program, modulesOf(file));
   hardenWhenShared();
   return program;
 }
 
 async function loadModules(modules: Modules, epoch: Genesis): Promise<Program> {
   const source = (): Modules => modules;
-  const inRealm = await prepareForProgram(source, epoch);
+  const inRealm = prepareForProgram(source, epoch);
   const program = inRealm ?? (await importVersion(modules, interceptReplicaProgram()));
-  await noteModules(program, source);
+  noteModules(program, source);
   hardenWhenShared();
   return program;
 }

@@ -225,7 +225,7 @@ async function dealKeysAndAddresses(
     ),
   );
   const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
-  const programDigest = plan.pinProgram && plan.program && pinnedDigestOf(plan.program, parameters);
+  const programDigest = plan.pinProgram && plan.program && pinnedDigestOf(plan.program);
   const history = chooseHistory(plan.history);
   const genesis = {
     ...cluster.genesis,

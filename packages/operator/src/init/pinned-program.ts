@@ -1,19 +1,18 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { Parameters } from "@destiny/core/parameters";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { digestOfProgram } from "@destiny/runtime/loading/program-digest";
 import { traceProgram } from "@destiny/runtime/loading/program-trace";
 import { hasDigest } from "@destiny/runtime/program/version-file/version-digest";
 
 /** The digest that a genesis names for a program. */
-export function pinnedDigestOf(program: string, parameters: Parameters): string {
-  return digestOfProgram(program, { execArgv: process.execArgv }, parameters);
+export function pinnedDigestOf(program: string): string {
+  return digestOfProgram(program, { execArgv: process.execArgv });
 }
 
 /** Throws {@link ConfigurationError} if the genesis names the digest of another program. */
-export function checkPinnedProgram({ programDigest, parameters }: Genesis, program: string): void {
+export function checkPinnedProgram({ programDigest }: Genesis, program: string): void {
   if (programDigest === undefined) return;
-  const digest = pinnedDigestOf(program, parameters);
+  const digest = pinnedDigestOf(program);
   if (digest === programDigest) return;
   if (hasDigest(traceProgram(program, { execArgv: process.execArgv }), programDigest)) return;
   throw new ConfigurationError(

@@ -1,11 +1,11 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { warningOfRepeatedConversion } from "../conversions/repeated-conversions.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
+import type { ModuleSource } from "../placement/module-sources.ts";
+import { placeOf } from "../placement/placement.ts";
 import { isInstance, type Program } from "../program/program.ts";
 import { splitProgram } from "../program/version-file/succession.ts";
 import { usedTranslations } from "../realm/translations.ts";
-import { warningOfRepeatedConversion } from "../rule-sets/conversions/repeated-conversions.ts";
-import { type ModuleSource, NEW_VERSION } from "../rule-sets/current/hosting.ts";
-import { placeOf } from "../rule-sets/placement.ts";
 import { flawOfPlace } from "./placed-service.ts";
 
 /**
@@ -26,7 +26,7 @@ export function checkForFounding(program: Program, modules: ModuleSource): strin
 
 /** The `program.cache` that each replica of a new cluster would compute; undefined outside the realm. */
 export function translateForFounding(program: Program): string | undefined {
-  const placed = isInstance(program) ? undefined : placeOf(program, NEW_VERSION);
+  const placed = isInstance(program) ? undefined : placeOf(program);
   if (typeof placed !== "object") return undefined;
   placed.program.translate(placed.rules);
   return usedTranslations();

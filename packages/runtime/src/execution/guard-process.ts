@@ -1,36 +1,33 @@
-import type { RulesName, ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { freezeBuiltIns } from "../determinism/built-ins/freeze-built-ins.ts";
 import { listBuiltIns } from "../determinism/built-ins/list-built-ins.ts";
-import { installDeterminismGuard } from "../determinism/guard/determinism-guard.ts";
+import { installDeterminismGuard, useUtc } from "../determinism/guard/determinism-guard.ts";
 import { hideProcessData } from "../determinism/guard/process-data.ts";
 import {
   installPortableBuiltIns,
   installPortableMethods,
 } from "../determinism/portable/portable-built-ins.ts";
-import { isPortableScope } from "../program/command-scope.ts";
-import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
-import type { ModuleSource, Placed } from "../rule-sets/current/hosting.ts";
-import { hostingOf, loadInRealm, testedFunction } from "../rule-sets/placement.ts";
+import { usePortablePowers } from "../determinism/portable/portable-powers.ts";
+import type { ModuleSource } from "../placement/module-sources.ts";
+import { loadInRealm } from "../placement/placement.ts";
+import type { EpochTerms } from "../program/epoch-terms.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
 let hasPortableMethods = false;
 
-/** Selects the time zone and the arithmetic of an epoch's version. */
-export function useFeatureLevel(parameters: ServiceLevels, named?: RulesName): void {
-  hostingOf({ rules: named }).useBuiltIns(parameters, named);
+/** Gives this process the time zone and the arithmetic that all replicas of a service have. */
+export function useCommonSettings(): void {
+  usePortablePowers();
+  useUtc();
 }
 
 /**
  * To be called before a program is loaded, because a module may compute a local date or keep a reference to
  * `Date.now`. The built-ins stay as they are if the program will run in the realm. Returns what `loadInRealm` does.
  */
-export async function prepareForProgram(
-  modules: ModuleSource,
-  epoch: EpochTerms,
-): Promise<ServiceVersion | undefined> {
-  useFeatureLevel(parametersOf(epoch));
-  const inRealm = await loadInRealm(modules, epoch);
+export function prepareForProgram(modules: ModuleSource, epoch: EpochTerms): ServiceVersion | undefined {
+  useCommonSettings();
+  const inRealm = loadInRealm(modules, epoch);
   if (inRealm === undefined) installDeterminismGuard();
   return inRealm;
 }
@@ -50,7 +47,7 @@ export function shareBuiltIns(): void {
   hardening = "done";
   hideProcessData();
   const replaced = listBuiltIns();
-  installPortableBuiltIns(isPortableScope, testedFunction);
+  installPortableBuiltIns();
   freezeBuiltIns(new Set([...replaced, ...listBuiltIns()]));
 }
 
@@ -58,8 +55,8 @@ export function shareBuiltIns(): void {
  * To be called before a service runs in the realm. Node gives it values of the process, such as a `Buffer`'s iterator.
  * Their methods must not depend on whether this process has run an earlier epoch outside the realm.
  */
-export function shareMethods({ hasNativeMethods }: Placed): void {
-  if (hardening !== "when shared" || hasPortableMethods || hasNativeMethods) return;
+export function shareMethods(): void {
+  if (hardening !== "when shared" || hasPortableMethods) return;
   hasPortableMethods = true;
   installPortableMethods();
 }

@@ -6,6 +6,7 @@ import { originalOf } from "@destiny/core/service/values/original-error";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { HostLog } from "@destiny/system/host-log";
 import { noteRefusedChange } from "../determinism/built-ins/refused-changes.ts";
+import { caughtWarner, setGuardPolicy } from "../determinism/guard/guard-policy.ts";
 import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { repeatThrough, SECOND_RUN } from "../determinism/guard/second-run.ts";
 import { framesOf } from "../determinism/output/error-description.ts";
@@ -13,11 +14,14 @@ import { BACKGROUND_STEP, observed } from "../determinism/output/function-observ
 import { surviveLateErrors } from "../determinism/output/late-errors.ts";
 import { inScope } from "../program/command-scope.ts";
 import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
-import type { GuardOptions } from "../rule-sets/current/hosting.ts";
-import { hostingOf } from "../rule-sets/placement.ts";
-import { shareBuiltIns, useFeatureLevel } from "./guard-process.ts";
+import { shareBuiltIns, useCommonSettings } from "./guard-process.ts";
 
-type Policy = Partial<Omit<GuardOptions, "runner">> & { readonly isInRealm?: boolean };
+/** How a service is guarded. */
+interface GuardOptions {
+  /** The service's own list, if absent. */
+  readonly allow?: Service["allow"];
+  readonly isInRealm?: boolean;
+}
 
 /** Taken before the guard replaces it. */
 const clock = performance.now.bind(performance);
@@ -32,16 +36,20 @@ export function guardService(
   service: Service,
   { founding, continues, ...levels }: ServiceLevels & StateOrigin,
   log: HostLog,
-  { allow = service.allow ?? [], rules = service.rules, isInRealm, ...listeners }: Policy = {},
+  { allow = service.allow ?? [], isInRealm }: GuardOptions = {},
 ): Service {
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
-  useFeatureLevel(levels, rules);
+  useCommonSettings();
   if (isInRealm !== true) shareBuiltIns();
-  const options = { ...listeners, allow, rules, runner: SECOND_RUN };
-  const { scope, enter, install } = hostingOf(options).guardOf(levels, options, log);
-  install(isInRealm);
-  runInitial(() => inScope(scope, () => tellLevels(service.state, levels, { founding, continues })));
+  const policy = { allow, onCaught: caughtWarner(log) };
+  const allowSecondRun = () => setGuardPolicy({ ...policy, runner: SECOND_RUN });
+  // In the realm all replicas have equal caches, so one run is enough.
+  if (isInRealm) setGuardPolicy(policy);
+  else allowSecondRun();
+  runInitial(() =>
+    inScope("guarded service", () => tellLevels(service.state, levels, { founding, continues })),
+  );
   const guarded =
     (method: "apply" | "query"): Service["apply"] =>
     (body, invocation) => {
@@ -49,7 +57,7 @@ export function guardService(
       const start = clock();
       repeatThrough(invocation);
       try {
-        return enter(invocation, (own) => service[method](body, own));
+        return runGuarded(invocation, (own) => service[method](body, own));
       } catch (error) {
         noteRefusedChange(error, log);
         throw error;
@@ -64,10 +72,10 @@ export function guardService(
     ...(service.mayReadEvents && {
       mayReadEvents: (client, filter) =>
         observed("mayReadEvents", () =>
-          inScope(scope, () => service.mayReadEvents?.(client, filter) === true),
+          inScope("guarded service", () => service.mayReadEvents?.(client, filter) === true),
         ),
     }),
-    state: withUnguardedStore(service.state, install),
+    state: withUnguardedStore(service.state, allowSecondRun),
     apply: guarded("apply"),
     query: guarded("query"),
   };
@@ -87,19 +95,16 @@ function runInitial(run: () => void): void {
 
 /**
  * The service as the cluster of this genesis runs it: at its feature level, with its founding data, and
- * guarded. `isDefined` says that `defineService` has made it. Throws as {@link guardService}.
+ * guarded. Throws as {@link guardService}.
  */
 export function guardForGenesis(
   service: Service,
   genesis: EpochTerms,
   log: HostLog,
-  { isDefined, ...policy }: Policy & { readonly isDefined?: boolean } = {},
+  options?: GuardOptions,
 ): Service {
-  const { founding, start, parameters } = genesis;
-  // `initial` may set variables of its module. The replica replaces the state that it makes.
-  const repeatsInitial = parameters.repeatsInitial && isDefined && !policy.isInRealm;
-  const continues = start !== undefined && !repeatsInitial;
-  return guardService(service, { ...parametersOf(genesis), founding, continues }, log, policy);
+  const origin = { founding: genesis.founding, continues: genesis.start !== undefined };
+  return guardService(service, { ...parametersOf(genesis), ...origin }, log, options);
 }
 
 /**

@@ -24,7 +24,7 @@ function versionOf(top: string, members: Members) {
   const version = defineService({ name: "any", initial: () => ({}), commands: {}, ...members });
   const content = `import { defineService } from "destiny"; ${top}
     export default defineService({ name: "any", initial: () => ({}), commands: {}, ...${JSON.stringify(members)} });`;
-  void noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
+  noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
   return version;
 }
 
@@ -75,7 +75,7 @@ test("a replica foresees the place under the rules that a raise keeps, and runs 
     versionsOutside([version], { parameters: { featureLevel } } as Genesis);
   expect([4, 5].map(outsideAfter)).toEqual([["1"], []]);
   const run = vi.fn();
-  void noteModules(version, Object.assign(run, { needsRun: () => true }));
+  noteModules(version, Object.assign(run, { needsRun: () => true }));
   expect([outsideAfter(5), run.mock.calls]).toEqual([["1"], []]);
 });
 
@@ -94,7 +94,7 @@ test('the rules decide the place of "0.5" and "0.7", whatever the text', () => {
   const older = versionOf("", { rules: "0.5" });
   const newest = versionOf("", { rules: "0.7" });
   const run = vi.fn();
-  void noteModules(newest, Object.assign(run, { needsRun: () => true }));
+  noteModules(newest, Object.assign(run, { needsRun: () => true }));
   expect([older, newest].map(mayBeginOutside)).toEqual([true, false]);
   expect(foreseePlaces([older, newest], seventh({}))).toEqual({ outsideRealm: [], beforeRealm: ["1"] });
   expect(run).not.toHaveBeenCalled();

@@ -1,33 +1,27 @@
 // Says in sentences what an upgrade does to the stored data and to the clients of the version in force.
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { isPreparedAt } from "@destiny/core/service/interface/service-rules";
 import type { CollectionRules } from "@destiny/core/service/storage/collection-rules";
 import { jsonSchemaOf } from "@destiny/core/service/values/standard-schema";
 import { matchContracts } from "@destiny/core/service/versions/alike";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import { routeOf, unchangedSince } from "@destiny/core/service/versions/routes";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { collectionsOf } from "../rule-sets/conversions/data-check.ts";
-import { preparesLine } from "../rule-sets/conversions/preparer.ts";
-import { uncomparedSealed, warningsOfSealed } from "../rule-sets/conversions/sealed-changes.ts";
-import { flawOfAllowed } from "../rule-sets/current/hosting.ts";
-import { sourceOf } from "../rule-sets/placement.ts";
+import { collectionsOf } from "../conversions/data-check.ts";
+import { preparesLine } from "../conversions/preparer.ts";
+import { uncomparedSealed, warningsOfSealed } from "../conversions/sealed-changes.ts";
+import { sourceOf } from "../placement/module-sources.ts";
+import { needsRealm } from "../placement/placement.ts";
 
 /** `line` is the version in force and the later ones. Empty unless there is a later one. */
-export function describeEffects(
-  line: readonly ServiceVersion[],
-  featureLevel: number = NEWEST_FEATURE_LEVEL,
-): string[] {
+export function describeEffects(line: readonly ServiceVersion[]): string[] {
   const first = line[0];
   const last = line.at(-1);
   if (!(first?.contract && last?.contract) || first === last) return [];
   const next = copyOf(last.contract);
-  if (isPreparedAt(featureLevel, last) && flawOfAllowed(last) === undefined && !sharesGlobals(last))
-    matchContracts(next);
+  if (needsRealm(last) && !sharesGlobals(last)) matchContracts(next);
   const conversions = line.slice(1).flatMap(conversionsOf);
   return [
     ...(conversions.length > 0 ? conversions : ["converts no data"]),
-    ...indexesOf(first, last, preparesLine(featureLevel, line)),
+    ...indexesOf(first, last, preparesLine(line)),
     ...clientsOf(first.contract, next),
     ...warningsOfSealed(first, last).map((warning) => `warning: ${warning}`),
     ...listing("cannot compare these contents, as they have no JSON Schema", uncomparedSealed(last)),

@@ -2,9 +2,6 @@
 // code can show the original.
 import type * as Acorn from "acorn";
 
-/** The first feature level with the rule `countedSizes`. */
-export const SIZES_LEVEL = 8;
-
 /** The name under which instrumented code finds `realm/inside/metering/runtime.ts`. */
 export const RUNTIME = "$destiny";
 
@@ -75,16 +72,14 @@ export function labelledCall(name: string, expression: Acorn.AnyNode): string {
   return `${RUNTIME}[${JSON.stringify(printed(expression))},"${name}"](`;
 }
 
-/** Gives an error of V8 the message that it has without instrumentation. `countsSizes` is the meter's. */
-export function restoreMessage(error: Error, countsSizes: boolean): void {
+/** Gives an error of V8 the message that it has without instrumentation. */
+export function restoreMessage(error: Error): void {
   const { message } = error;
-  if (typeof message !== "string" || (countsSizes && message.length > MESSAGE_LENGTH_MAX)) return;
+  if (typeof message !== "string" || message.length > MESSAGE_LENGTH_MAX) return;
   if (!message.includes(RUNTIME)) return;
-  const withCalls = countsSizes
-    ? message
-        .replace(PRINTED_ITERABLE, (_, label, call, more) => (call ? label + more : label))
-        .replace(`${PRINTED_METHOD}.call`, PRINTED_METHOD)
-    : message;
+  const withCalls = message
+    .replace(PRINTED_ITERABLE, (_, label, call, more) => (call ? label + more : label))
+    .replace(`${PRINTED_METHOD}.call`, PRINTED_METHOD);
   Reflect.set(error, "message", withCalls.replaceAll(PRINTED_CALL, "$1"));
 }
 

@@ -3,13 +3,11 @@
 
 import type * as Acorn from "acorn";
 import { type AnyFunction, FunctionFrame } from "./function-frame.ts";
-import { Insertions, RUNTIME, SIZES_LEVEL } from "./insertions.ts";
+import { Insertions, RUNTIME } from "./insertions.ts";
 import { MarkedMembers } from "./marked-members.ts";
 import { stepsOf } from "./node-steps.ts";
-import type { Planner } from "./planner.ts";
 import { PricedExpressions } from "./priced-expressions.ts";
 import { PricedParameters } from "./priced-parameters.ts";
-import { CountedExpressions } from "./released/counted-expressions.ts";
 import { parseScript } from "./syntax.ts";
 import { Wraps } from "./wraps.ts";
 
@@ -28,15 +26,13 @@ const ENDS_WITH_EXPRESSION: ReadonlySet<Node["type"]> = new Set([
 ]);
 
 /** What counted code has besides its steps and its depth. */
-export interface Instrumentation {
-  /** The cluster's feature level, which decides prices and built-ins. Absent under rules before "0.7". */
-  readonly level?: number | undefined;
+interface Instrumentation {
   /** Whether spelled members are marked. */
   readonly markedMembers?: boolean | undefined;
 }
 
 /** A script that the parser refuses stays as it is, and V8 reports its error. */
-export function instrument(source: string, kind: Instrumentation): string {
+export function instrument(source: string, kind: Instrumentation = {}): string {
   try {
     return new Instrumenter(source, kind).instrument();
   } catch (error) {
@@ -49,18 +45,16 @@ export function instrument(source: string, kind: Instrumentation): string {
 class Instrumenter {
   readonly #insertions = new Insertions();
   readonly #wraps = new Wraps(this.#insertions);
-  readonly #expressions: Planner;
+  readonly #expressions = new PricedExpressions(this.#wraps);
   readonly #source: string;
-  readonly #parameters: PricedParameters | undefined;
+  readonly #parameters: PricedParameters;
   readonly #marks: MarkedMembers | undefined;
   readonly #omittedSemicolons = new Set<number>();
   #frame: FunctionFrame | undefined;
 
-  constructor(source: string, { level = 0, markedMembers }: Instrumentation) {
-    const countsSizes = level >= SIZES_LEVEL;
+  constructor(source: string, { markedMembers }: Instrumentation) {
     this.#source = source;
-    this.#parameters = countsSizes ? new PricedParameters(source, this.#insertions) : undefined;
-    this.#expressions = new (countsSizes ? PricedExpressions : CountedExpressions)(this.#wraps);
+    this.#parameters = new PricedParameters(source, this.#insertions);
     this.#marks = markedMembers ? new MarkedMembers(this.#wraps) : undefined;
   }
 
@@ -68,10 +62,7 @@ class Instrumenter {
     this.#visit(
       parseScript(
         this.#source,
-        (node) => {
-          this.#expressions.note?.(node);
-          this.#parameters?.note(node);
-        },
+        (node) => this.#parameters.note(node),
         (at) => this.#omittedSemicolons.add(at),
       ),
     );
@@ -159,20 +150,20 @@ class Instrumenter {
     const frame = new FunctionFrame(node, this.#insertions);
     this.#frame = frame;
     const body = node.body.type === "BlockStatement" ? node.body.body : node.body;
-    const sizes = this.#expressions.beginBlock?.(node.params);
-    const closeParameters = this.#parameters?.open(node);
+    const sizes = this.#expressions.beginBlock(node.params);
+    const closeParameters = this.#parameters.open(node);
     const parameterSteps = this.#visitAll(node.params);
     closeParameters?.();
-    const declarations = this.#expressions.beginBody?.();
+    const declarations = this.#expressions.beginBody();
     const steps = Math.ceil(FUNCTION_STEPS + parameterSteps + this.#visitValue(body));
-    frame.close(steps, (declarations?.() ?? "") + (sizes?.() ?? ""));
+    frame.close(steps, declarations() + sizes());
     this.#frame = outer;
     return 0;
   }
 
   #visitLoop(body: Acorn.Statement, head: readonly (Node | null | undefined)[], iteratorSteps = 0): number {
     const opening = this.#insertions.add(body.start);
-    const sizes = this.#expressions.beginBlock?.(head.filter((each) => !!each));
+    const sizes = this.#expressions.beginBlock(head.filter((each) => !!each));
     const steps = this.#visitAll([head, body.type === "BlockStatement" ? body.body : body]);
     opening.text = `{${countOf(LOOP_STEPS + iteratorSteps + steps, sizes)}`;
     this.#insertions.add(body.end, "}");
@@ -181,7 +172,7 @@ class Instrumenter {
 
   #visitBlock(statements: readonly Acorn.Statement[]): number {
     const opening = statements[0] && this.#insertions.add(statements[0].start);
-    const sizes = this.#expressions.beginBlock?.();
+    const sizes = this.#expressions.beginBlock();
     const steps = this.#visitAll(statements);
     if (opening === undefined || steps < OWN_COUNT_STEPS) return steps;
     opening.text = countOf(steps, sizes);
@@ -191,7 +182,7 @@ class Instrumenter {
   #visitBranch(statement: Acorn.Statement | null | undefined): number {
     if (!statement) return 0;
     const opening = this.#insertions.add(statement.start);
-    const sizes = this.#expressions.beginBlock?.();
+    const sizes = this.#expressions.beginBlock();
     const steps = this.#visit(statement);
     if (steps < OWN_COUNT_STEPS) return steps;
     opening.text = `{${countOf(steps, sizes)}`;
@@ -204,8 +195,8 @@ class Instrumenter {
     const isPattern = param && param.type !== "Identifier";
     if (!param) this.#insertions.add(body.start, `(${name})`);
     const opening = this.#insertions.add(isPattern ? param.start : body.start + 1);
-    const sizes = this.#expressions.beginBlock?.();
-    const count = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});${sizes?.() ?? ""}`;
+    const sizes = this.#expressions.beginBlock();
+    const count = `${RUNTIME}.caught(${Math.ceil(this.#visitAll([param, body.body]))},${name});${sizes()}`;
     // The runtime must see the error before a pattern reads its members.
     opening.text = isPattern ? `${name}){${count}try{throw ${name}}catch(` : count;
     if (isPattern) this.#insertions.add(body.end, "}");
@@ -213,6 +204,6 @@ class Instrumenter {
   }
 }
 
-function countOf(steps: number, sizes: (() => string) | undefined): string {
-  return `${RUNTIME}.step(${Math.ceil(steps)});${sizes?.() ?? ""}`;
+function countOf(steps: number, sizes: () => string): string {
+  return `${RUNTIME}.step(${Math.ceil(steps)});${sizes()}`;
 }

@@ -9,7 +9,6 @@ import {
 } from "./expression-kinds.ts";
 import { labelledCall, RUNTIME } from "./insertions.ts";
 import { entrySizeStepsOf, nameOf, sizeStepsOf } from "./node-steps.ts";
-import type { Planner } from "./planner.ts";
 import { PricedCalls } from "./priced-calls.ts";
 import { PricedOperators, TEXT } from "./priced-operators.ts";
 import { restPriceOf } from "./priced-parameters.ts";
@@ -19,7 +18,7 @@ import type { Wraps } from "./wraps.ts";
 type Node = Acorn.AnyNode;
 
 /** Shows the runtime every value whose size can decide the time or the memory of an operation. */
-export class PricedExpressions implements Planner {
+export class PricedExpressions {
   readonly #wraps: Wraps;
   readonly #temporaries: Temporaries;
   readonly #operators: PricedOperators;
@@ -39,6 +38,7 @@ export class PricedExpressions implements Planner {
     this.#calls = new PricedCalls(wraps, this.#temporaries, this.#operators);
   }
 
+  /** Called for each node before its children. The result is called after them. */
   plan(node: Node): (() => void) | undefined {
     const leave = this.#temporaries.enter(node);
     this.#sizeSteps += sizeStepsOf(node);
@@ -57,6 +57,10 @@ export class PricedExpressions implements Planner {
     };
   }
 
+  /**
+   * Called before code that may get a count of its own, with the patterns that bind its variables. If the code gets
+   * that count, the result is called, and gives further statements for the code's beginning.
+   */
   beginBlock(patterns?: readonly Node[]): () => string {
     const before = this.#sizeSteps;
     if (patterns !== undefined) this.#sizeSteps += entrySizeStepsOf(this.#regions.at(-1));
@@ -71,6 +75,7 @@ export class PricedExpressions implements Planner {
     };
   }
 
+  /** Called between a function's parameters and its body. The result gives declarations for that body. */
   beginBody(): () => string {
     return this.#temporaries.beginBody();
   }

@@ -29,24 +29,6 @@ export function withoutComments(text: string): string {
   return starts.map((start, index) => text.slice(start, comments[index]?.start)).join(" ");
 }
 
-/** A text without its comments, patterns and strings, except the string `kept`. Invalid code stays as it is. */
-export function withoutLiterals(text: string, kept: string): string {
-  acorn ??= require("acorn");
-  let code = "";
-  let lastEnd = 0;
-  try {
-    for (const { type, start, end } of (acorn as typeof Acorn).tokenizer(text, { ecmaVersion: "latest" })) {
-      const isLiteral = ["string", "template", "regexp"].includes(type.label);
-      const token = isLiteral && text.slice(start + 1, end - 1) !== kept ? '""' : text.slice(start, end);
-      code += start > lastEnd ? ` ${token}` : token;
-      lastEnd = end;
-    }
-  } catch {
-    return text;
-  }
-  return code;
-}
-
 /** Calls `onNode` for each node, after its children. */
 export function parse(
   text: string,

@@ -6,11 +6,11 @@ import { defineService } from "@destiny/core/service/define-service";
 import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
 import { expect, onTestFinished, test } from "vitest";
 import { flawOfPlace } from "../execution/placed-service.ts";
+import { noteModules } from "../placement/module-sources.ts";
 import { STORE_PROGRAM } from "../program/program.ts";
 import { outlineOf } from "../program/version-file/outline.ts";
 import { versionDigestOf } from "../program/version-file/version-digest.ts";
 import { decodeVersion, encodeVersion } from "../program/version-file/version-file.ts";
-import { noteModules } from "../rule-sets/placement.ts";
 import { loadCopy, saveCopy } from "../upgrades/approval/program-copy.ts";
 import { inspectProgram, modulesOf } from "../upgrades/approval/program-files.ts";
 import { digestOfProgram } from "./program-digest.ts";
@@ -156,7 +156,7 @@ test("a program whose file has changed since the process started has no digest",
 
 test("the refusal of a changed file advises a new start", async () => {
   const shop = defineService({ name: "shop", version: 1, rules: "0.7", initial: () => ({}), commands: {} });
-  await noteModules(shop, modulesOf(join(write({ "shop.mjs": ES }), "shop.mjs")));
+  noteModules(shop, modulesOf(join(write({ "shop.mjs": ES }), "shop.mjs")));
   expect(flawOfPlace(shop)).toMatch(
     /shop\.mjs has changed since the process started.*: start the process again/,
   );

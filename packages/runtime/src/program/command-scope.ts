@@ -1,9 +1,8 @@
 /**
- * Which code is running: the replica's own, a service's below feature level 3, or a service's that the guard
- * applies to. Service functions are synchronous, so one variable is enough, and entering a scope costs one
- * assignment.
+ * Which code is running: the replica's own, or a service's, to which the guard applies. Service functions are
+ * synchronous, so one variable is enough, and entering a scope costs one assignment.
  */
-export type Scope = "replica" | "unguarded service" | "guarded service";
+export type Scope = "replica" | "guarded service";
 
 let current: Scope = "replica";
 
@@ -30,16 +29,7 @@ export function inScope<Result>(scope: Scope, run: () => Result): Result {
   }
 }
 
-let isPortable = false;
-
-/** Says whether the cluster has the feature `portableBuiltIns`. Returns what was said before. */
-export function setPortable(next: boolean): boolean {
-  const before = isPortable;
-  isPortable = next;
-  return before;
-}
-
-/** Whether a service is running for which the built-ins must behave alike on all versions of Node. */
-export function isPortableScope(): boolean {
-  return isPortable && current === "guarded service";
+/** Whether a service's code is running. */
+export function isInService(): boolean {
+  return current === "guarded service";
 }

@@ -6,8 +6,7 @@ import { isCalledFrom, OWN_FILE } from "../determinism/guard/call-sites.ts";
 
 /** How one evaluation of a program goes. */
 export interface Loading {
-  /** Whether the program's own files must not read the clock, or anything of the machine. */
-  readonly isStrict: boolean;
+  /** Whether the program's own files may read the machine's environment. */
   readonly allowsEnvironment: boolean;
   /** What the program's first evaluation has read of the machine. */
   readonly readings: Map<string, unknown>;
@@ -15,8 +14,6 @@ export interface Loading {
   readonly variables: NodeJS.ProcessEnv;
   /** The services that the modules have defined. */
   readonly defined: ServiceId[];
-  /** Whether the caller of `getter` is to find a built-in missing. */
-  readonly hides?: ((owner: object, name: string, getter: () => unknown) => boolean) | undefined;
   /** The first action that cannot be repeated. It counts even if a module catches the error. */
   refusal?: Error;
   /** What the program has passed to `serve`. */
@@ -27,7 +24,7 @@ type Callee = (...args: never[]) => unknown;
 
 const SEED = "the numbers of a loading program";
 /** Not 0, which a library may take for an empty cache. */
-const STRICT_TIME = 1;
+const LOADING_TIME = 1;
 /** The functions through which a module calls a guarded built-in. */
 const GUARD_FILE = /[\\/]realm[\\/]inside\.cjs$/;
 
@@ -74,11 +71,11 @@ export function isReadByOwnFile(): boolean {
   return isCalledFrom(OWN_FILE, isReadByOwnFile, GUARD_FILE);
 }
 
-/** The clock outside a call. Under the released rules, a constant such as the present year keeps its value. */
+/** The clock outside a call. */
 export function fixedTime(): number {
-  if (current?.isStrict !== true) return Math.floor(performance.timeOrigin);
+  if (current === undefined) return Math.floor(performance.timeOrigin);
   refuseInOwnFile("the clock", fixedTime);
-  return STRICT_TIME;
+  return LOADING_TIME;
 }
 
 /** `Math.random` outside a call. */

@@ -128,8 +128,7 @@ function guardedFunction(original: AnyFunction, name: string, resource: Resource
       check();
       return call();
     }
-    if (loading.isStrict && !(loading.allowsEnvironment && !name.startsWith("fs.")))
-      refuseInOwnFile(`${name}()`, apply);
+    if (!loading.allowsEnvironment || name.startsWith("fs.")) refuseInOwnFile(`${name}()`, apply);
     return readOnce(loading, JSON.stringify([name, args]), call);
   }
   const construct = (target: AnyFunction, args: unknown[], derived: AnyFunction): object => {
@@ -139,13 +138,13 @@ function guardedFunction(original: AnyFunction, name: string, resource: Resource
   return new Proxy(original, { apply, construct });
 }
 
-/** While a program loads strictly, its packages find no variable but `NODE_ENV`. */
+/** While a program loads that is not allowed the environment, its packages find no variable but `NODE_ENV`. */
 function environment(): object {
   const guarded = guardsOf(process)["env"] as NodeJS.ProcessEnv;
   const variables = (): object => currentLoading()?.variables ?? guarded;
   function get(_: object, key: PropertyKey): unknown {
     const loading = currentLoading();
-    if (loading?.isStrict !== true || loading.allowsEnvironment)
+    if (loading === undefined || loading.allowsEnvironment)
       return (key === "NODE_ENV" ? fixedNodeEnv(get) : undefined) ?? Reflect.get(variables(), key);
     refuseInOwnFile(`process.env.${String(key)}`, get);
     return key === "NODE_ENV" ? "production" : undefined;

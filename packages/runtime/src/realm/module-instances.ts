@@ -5,18 +5,16 @@ import type { Script } from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import { OWN_FILE } from "../determinism/guard/call-sites.ts";
 import type { EsModule, Getter, ModuleAccess } from "./es-module.ts";
+import { refuseAction } from "./loading.ts";
 import type { Binding, ModuleGraph } from "./module-graph.ts";
-import type { ModulePaths } from "./module-paths.ts";
-import type { Compilation, ModuleScript } from "./module-script.ts";
+import { ModulePaths } from "./module-paths.ts";
+import type { ModuleScript } from "./module-script.ts";
 
 type Exports = Record<string, unknown>;
 
 /** The realm in which modules run. */
 export interface ModuleRealm {
   readonly global: Pick<typeof globalThis, "Object" | "Promise">;
-  pathsOf(graph: ModuleGraph): ModulePaths;
-  /** Whether a provided module has a value for every name. */
-  hasPlaceholders(id: string): boolean;
   /** The function that a module's script gives in this realm. */
   functionOf(script: Script): (...args: unknown[]) => unknown;
   /** A module of Node or Destiny. Throws for any other name. */
@@ -40,7 +38,8 @@ export class StillWaiting extends Error {}
 
 /** One evaluation of a program's modules, with variables of its own. */
 export class ModuleInstances {
-  readonly compilation: Compilation;
+  /** Whether the modules count their steps and their depth. */
+  readonly isCounted: boolean;
   readonly #graph: ModuleGraph;
   readonly #realm: ModuleRealm;
   readonly #linked = new Map<string, Linked>();
@@ -52,13 +51,12 @@ export class ModuleInstances {
       : Object.getOwnPropertyNames(Object(this.#exportsOf(id)));
   /** Node copies the named exports of a CommonJS module when an ES module first imports that module. */
   readonly #copied = new Map<string, PropertyDescriptorMap>();
-  readonly #paths: ModulePaths;
+  readonly #paths = new ModulePaths();
 
-  constructor(graph: ModuleGraph, realm: ModuleRealm, compilation: Compilation = {}) {
-    this.compilation = compilation;
+  constructor(graph: ModuleGraph, realm: ModuleRealm, isCounted = false) {
+    this.isCounted = isCounted;
     this.#graph = graph;
     this.#realm = realm;
-    this.#paths = realm.pathsOf(graph);
   }
 
   /** Evaluates a module after those that it imports, and returns its namespace. */
@@ -72,7 +70,7 @@ export class ModuleInstances {
     const path = this.#paths.real(shown);
     const require = (name: string): unknown => {
       if (!isBuiltin(name)) this.#realm.checkRequire();
-      const id = this.#paths.required(path, name);
+      const id = this.#graph.resolve(path, "require", name);
       if (this.#graph.at(id)?.es === undefined)
         return this.#exportsOf(id, this.#commonJs.get(path) ?? { id: shown, filename: shown });
       const namespace = this.import(id);
@@ -80,9 +78,9 @@ export class ModuleInstances {
       return namespace["module.exports"] ?? marked;
     };
     return Object.assign(require, {
-      main: this.#commonJs.get(this.#paths.main("require")),
+      main: this.#commonJs.get(this.#graph.entry),
       cache: {},
-      resolve: (name: string) => this.#paths.fileOf(path, name),
+      resolve: (_name: string) => refuseResolving(),
     });
   }
 
@@ -131,18 +129,15 @@ export class ModuleInstances {
   }
 
   #functionOf(script: ModuleScript, isStrict = false): (...args: unknown[]) => unknown {
-    return this.#realm.functionOf(script.compiled({ ...this.compilation, isStrict }));
+    return this.#realm.functionOf(script.compiled({ isCounted: this.isCounted, isStrict }));
   }
 
   #accessOf(id: string, { imports }: EsModule, linked: Linked): ModuleAccess {
     let meta: object | undefined;
     const path = this.#paths.shown(id);
-    const main = id === this.#paths.main("import");
+    const main = id === this.#graph.entry;
     const resolve = (name: string): string =>
-      (/^(\.|\/|\w+:)/.test(name)
-        ? new URL(name, pathToFileURL(path))
-        : pathToFileURL(this.#paths.fileOf(id, name))
-      ).href;
+      /^(\.|\/|\w+:)/.test(name) ? new URL(name, pathToFileURL(path)).href : refuseResolving();
     return {
       link: (getters) => {
         linked.getters = getters;
@@ -168,15 +163,16 @@ export class ModuleInstances {
     if (typeof member === "number") return this.#link(id).getters[member] as Getter;
     let value: unknown;
     if (member === null) return () => (value ??= this.#namespaceOf(id));
+    // A module of Node has a placeholder for every name that is not listed.
     const isProvided = member !== "default" && this.#graph.at(id) === undefined;
-    if (isProvided && !this.#realm.hasPlaceholders(id) && !(member in this.#exportsOf(id)))
+    if (isProvided && !isBuiltin(id) && !(member in this.#exportsOf(id)))
       throw new SyntaxError(`a module imports ${member} from ${id}, which a service cannot use`);
     if (member === "default") return () => (value ??= this.#exportsOf(id));
     return () => (value ??= this.#copied.get(id)?.[member]?.value ?? this.#exportsOf(id)[member]);
   }
 
   #namespaceOf(id: string): Exports {
-    if (this.#realm.hasPlaceholders(id)) return this.#exportsOf(id);
+    if (isBuiltin(id)) return this.#exportsOf(id);
     const known = this.#namespaces.get(id);
     if (known !== undefined) return known;
     const bindings = this.#graph.at(id)?.es
@@ -210,8 +206,7 @@ export class ModuleInstances {
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(filename) });
     try {
-      const isStrict = this.compilation.isStrict && OWN_FILE.test(id);
-      const run = this.#functionOf(compiled.script, isStrict);
+      const run = this.#functionOf(compiled.script, OWN_FILE.test(id));
       run.call(exports, exports, require, module, filename, module.path);
     } catch (error) {
       this.#commonJs.delete(id);
@@ -220,4 +215,8 @@ export class ModuleInstances {
     module.loaded = true;
     return module.exports;
   }
+}
+
+function refuseResolving(): never {
+  return refuseAction("require.resolve() or import.meta.resolve()");
 }

@@ -1,20 +1,14 @@
 import { Script } from "node:vm";
 import { RUNNING_TEXTS } from "../instrumentation/insertions.ts";
-import { type Instrumentation, instrument } from "../instrumentation/instrument.ts";
+import { instrument } from "../instrumentation/instrument.ts";
 import { translated } from "./translations.ts";
 
-/** How the modules of an evaluation are compiled. */
-export interface Compilation extends Instrumentation {
+/** How a module is compiled. */
+interface Compilation {
   /** For CommonJS: strict mode, where a change to a frozen value throws. */
   readonly isStrict?: boolean | undefined;
   /** Whether the code counts its steps and its depth. */
   readonly isCounted?: boolean | undefined;
-  /** Whether built-ins are not counted in calls whose steps decide nothing, as under earlier rules from level 8. */
-  readonly skipsUnusedSteps?: boolean | undefined;
-}
-
-function kindOf({ isCounted = false, markedMembers = false, level = 0 }: Compilation): string {
-  return isCounted ? `counted ${markedMembers} ${level}` : "plain";
 }
 
 /** The source of a function that runs a module, compiled once in each way that is needed. */
@@ -31,7 +25,7 @@ export class ModuleScript {
   }
 
   compiled(compilation: Compilation): Script {
-    const key = `${compilation.isStrict === true} ${kindOf(compilation)}`;
+    const key = `${compilation.isStrict === true} ${compilation.isCounted === true}`;
     const [script, source] = this.#scripts.get(key) ?? this.#compile(compilation);
     this.#scripts.set(key, [script, source]);
     RUNNING_TEXTS.set(this.#filename, source);
@@ -39,9 +33,9 @@ export class ModuleScript {
   }
 
   /** The source, with its counters if it is counted. */
-  textUnder(compilation: Compilation): string {
-    const counted = (): string => instrument(this.#source, compilation);
-    return compilation.isCounted ? translated(kindOf(compilation), this.#source, counted) : this.#source;
+  textUnder({ isCounted }: Compilation): string {
+    const counted = (): string => instrument(this.#source, { markedMembers: true });
+    return isCounted ? translated("counted", this.#source, counted) : this.#source;
   }
 
   #compile(compilation: Compilation): readonly [Script, string] {

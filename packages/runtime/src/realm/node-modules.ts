@@ -5,6 +5,8 @@ import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from
 
 export type Members = Record<string, unknown>;
 
+/** The modules that the realm takes from the process, because they only compute. */
+const SHARED_MODULES = /^(buffer|path|url|util|zlib)\b/;
 const TIMERS = ["Timeout", "Interval", "Immediate"];
 const OTHER_RANDOM = [
   "randomFill",
@@ -19,16 +21,14 @@ const OTHER_RANDOM = [
  * copies, on which the realm installs its guard.
  */
 export class NodeModules {
-  /** The modules that the realm takes from the process, because they only compute. */
-  protected readonly shared: RegExp = /^(buffer|path|url|util|zlib)\b/;
-  protected readonly copies: Map<string, Members>;
+  readonly #copies: Map<string, Members>;
 
   /** `requireAt` gives the `require` of a module, for `createRequire`. */
   constructor(requireAt: (path: string | URL) => unknown) {
     const starting = TIMERS.map((name) => `set${name}`);
     const clearing = Object.fromEntries(TIMERS.map((name) => [`clear${name}`, () => undefined]));
     const performance = { now: () => 0, timeOrigin: 0, mark() {}, measure() {} };
-    this.copies = new Map<string, Members>([
+    this.#copies = new Map<string, Members>([
       ["console", quietWhileLoading(console) as never],
       ["crypto", cryptoModule()],
       ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
@@ -54,15 +54,15 @@ export class NodeModules {
   /** Throws for a module that a realm lacks. */
   get(specifier: string): Members {
     const name = specifier.replace(/^node:/, "");
-    if (this.shared.test(name)) return process.getBuiltinModule(name) as Members;
-    if (MACHINE_MODULES.has(name) && !this.copies.has(name))
-      this.copies.set(name, Object.freeze(machineModule(name)));
-    return this.copies.get(name) ?? refuseAction(`node:${name}`);
+    if (SHARED_MODULES.test(name)) return process.getBuiltinModule(name) as Members;
+    if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
+      this.#copies.set(name, Object.freeze(machineModule(name)));
+    return this.#copies.get(name) ?? refuseAction(`node:${name}`);
   }
 
   /** Called once the guard is installed, so that no module keeps a value in a copy. */
   freeze(): void {
-    for (const [name, copy] of this.copies) if (name !== "console") Object.freeze(copy);
+    for (const [name, copy] of this.#copies) if (name !== "console") Object.freeze(copy);
   }
 }
 

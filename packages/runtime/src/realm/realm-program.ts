@@ -25,20 +25,20 @@ import { type Loading, whileLoading } from "./loading.ts";
 import { widenStack } from "./metering/stack-room.ts";
 import { ModuleGraph } from "./module-graph.ts";
 import { ModuleInstances, StillWaiting } from "./module-instances.ts";
-import type { Compilation } from "./module-script.ts";
 import { Realm } from "./realm.ts";
 import { VersionGlobals } from "./version-globals.ts";
 
-/** What the rules of the running version let a program do while it loads. */
-export type LoadingRules = Pick<Loading, "isStrict" | "allowsEnvironment"> &
-  Compilation & {
-    /** The index of the running version, if each contained version has globals of its own. */
-    readonly globalsOf?: number | undefined;
-    /** How many of the newest contained versions must be able to run. Placeholders may stand for the others. */
-    readonly loaded?: number | undefined;
-    /** The epoch's parameter of this name. */
-    readonly limitsLevel?: number | undefined;
-  };
+/** How a program is evaluated. */
+export interface LoadingRules extends Pick<Loading, "allowsEnvironment"> {
+  /** Whether the code counts its steps and its depth. It does not while Destiny only reads the definitions. */
+  readonly isCounted?: boolean | undefined;
+  /** The index of the running version, if each contained version has globals of its own. */
+  readonly globalsOf?: number | undefined;
+  /** How many of the newest contained versions must be able to run. Placeholders may stand for the others. */
+  readonly loaded?: number | undefined;
+  /** The epoch's parameter of this name. */
+  readonly limitsLevel?: number | undefined;
+}
 
 /** One evaluation of a program in the realm. */
 export interface Evaluation {
@@ -74,7 +74,6 @@ export class RealmProgram {
   readonly #readings = new Map<string, unknown>();
   readonly #lines = new Map<string, Evaluation["line"] | string>();
   #realm: Realm | undefined;
-  protected hides: Loading["hides"];
 
   /** Throws if a module cannot be compiled. A test names the `wanted` service. */
   constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
@@ -99,7 +98,7 @@ export class RealmProgram {
   #summarize(modules: readonly ProgramModule[]): Summary | null {
     const { realm } = this;
     const summary = resultOrCause(() => {
-      const rules = { isStrict: true, allowsEnvironment: false };
+      const rules = { allowsEnvironment: false };
       const graph = new ModuleGraph(modules);
       const { line } = withOwnPromises(realm, () => this.#evaluateIn(realm, rules, { modules, graph }));
       return realm.runWithCallbacks(() =>
@@ -140,31 +139,27 @@ export class RealmProgram {
 
   /** The program's versions, the oldest first, or why the program cannot run under these rules. */
   lineUnder(rules: LoadingRules): Evaluation["line"] | string {
-    const key = `${rules.isStrict} ${rules.allowsEnvironment} ${this.#hasSummaries && rules.loaded}`;
-    const line = this.#lines.get(key) ?? resultOrCause(() => this.evaluateFirst(rules).line);
+    const key = `${rules.allowsEnvironment} ${this.#hasSummaries && rules.loaded}`;
+    const line = this.#lines.get(key) ?? resultOrCause(() => this.#evaluateFirst(rules).line);
     this.#lines.set(key, line);
     return line;
   }
 
-  protected evaluateFirst(rules: LoadingRules): Evaluation {
+  #evaluateFirst(rules: LoadingRules): Evaluation {
     // Outside strict mode, a change to a frozen built-in would be lost without an error.
     if (this.#select(rules).modules.some((each) => !(isEsModule(each) || each.path.endsWith(".json"))))
-      this.tryIn(new Realm(true), rules);
+      this.#tryUnfrozen(rules);
     const evaluation = this.evaluate(rules);
     this.realm.refuseChanges();
     return evaluation;
   }
 
   /** Throws if the program changes a realm whose built-ins are not frozen. */
-  protected tryIn(trial: Realm, rules: LoadingRules): void {
+  #tryUnfrozen(rules: LoadingRules): void {
+    const trial = new Realm(true);
     // In the trial, Node may load modules of its own for the first time, and those leave promises too.
     withOwnPromises(trial, () => ({ ...this.#evaluateIn(trial, rules, this.#select(rules)), mayWait: true }));
     trial.refuseChanges();
-  }
-
-  /** The variables that loading modules can list. */
-  protected variablesUnder({ allowsEnvironment }: LoadingRules): NodeJS.ProcessEnv {
-    return allowsEnvironment ? inScope("replica", firstEnvironment) : {};
   }
 
   #serviceOf(exports: Record<string, unknown>, { defined, served }: Loading): unknown {
@@ -181,13 +176,12 @@ export class RealmProgram {
   }
 
   #evaluateIn(realm: Realm, rules: LoadingRules, { modules, graph }: Selection): Loaded {
-    const instances = new ModuleInstances(graph, realm, rules);
-    const variables = this.variablesUnder(rules);
+    const instances = new ModuleInstances(graph, realm, rules.isCounted);
+    const variables = rules.allowsEnvironment ? inScope("replica", firstEnvironment) : {};
     const loading: Loading = {
-      ...rules,
+      allowsEnvironment: rules.allowsEnvironment,
       variables,
       readings: this.#readings,
-      hides: this.hides,
       defined: [],
     };
     const { globalsOf = -1 } = rules;

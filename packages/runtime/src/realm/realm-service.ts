@@ -2,7 +2,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { BackgroundWork } from "@destiny/core/service/interface/background-work";
 import { type CallLimits, keptLimitsOf } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
-import type { OrderedReads, PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
+import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { WORK } from "@destiny/core/service/values/work";
@@ -10,18 +10,16 @@ import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { describeError } from "../determinism/output/error-description.ts";
+import { beginHidingFrames } from "../determinism/output/hidden-stacks.ts";
 import { runStep } from "./metering/budgets.ts";
 import { countThrown } from "./metering/counted-errors.ts";
-import { CountedCall, meter } from "./metering/meter.ts";
+import { CountedCall } from "./metering/meter.ts";
 import type { QueryReport } from "./query-report.ts";
 import type { Evaluation, RealmVersion } from "./realm-program.ts";
 import { StaleQueries } from "./stale-queries.ts";
 
 /** `ordered` runs only what all replicas run, in the same order. `local` runs everything else. */
 type Role = "ordered" | "local";
-
-/** The guard replaces `performance.now` later. */
-const clock = performance.now.bind(performance);
 
 /** Reads cause no checkpoint, so the local evaluation also ends after this much work. That limits its caches. */
 export const LOCAL_UNITS_MAX = 2_000_000;
@@ -36,13 +34,9 @@ export class RealmService implements Service {
   readonly rules: Service["rules"];
   readonly state: PagedState;
   readonly contract: Contract;
-  /** Whether the version's rules promise that its queries keep no data of the state. */
-  readonly hasDeclaredQueries: boolean = true;
-  readonly readsWithSlot: OrderedReads = { verified: false, includes: () => false };
   /** How many checkpoints the replica has taken or continued from. */
   checkpoints = 0;
-  /** Undefined if the service's code is not counted. */
-  readonly #limits: CallLimits | undefined;
+  readonly #limits: CallLimits;
   /** How many calls have reached a limit. */
   limitsReached = 0;
   /** What `setFeatureLevel` has been told. */
@@ -52,7 +46,7 @@ export class RealmService implements Service {
   readonly #inner: Service;
   #evaluations: Partial<Record<Role, Evaluation>>;
   #used: Evaluation;
-  protected readonly stale: StaleQueries | undefined;
+  readonly #stale: StaleQueries;
   /** The work of the reads in the local evaluation. */
   #localUnits = 0;
 
@@ -61,22 +55,22 @@ export class RealmService implements Service {
     this.#used = version.program.evaluate(version.rules);
     this.#evaluations = { local: this.#used };
     this.#inner = this.#versionIn(this.#used).create();
-    const limits = version.rules.isCounted ? this.#versionIn(this.#used).callLimits : undefined;
-    this.#limits = limits && keptLimitsOf(limits, version.rules.limitsLevel);
+    const limits = present(this.#versionIn(this.#used).callLimits, "the limits of a defined service");
+    this.#limits = keptLimitsOf(limits, version.rules.limitsLevel);
     this.id = { ...present(this.#inner.id, "the id of a defined service") };
     this.allow = this.#inner.allow;
     this.rules = this.#inner.rules;
     this.contract = present(this.#versionIn(this.#used).contract, "the contract of a defined service");
-    this.stale = new StaleQueries(this.contract);
+    this.#stale = new StaleQueries(this.contract);
     this.state = this.#wrapState(this.#inner.state);
   }
 
   get queryReport(): QueryReport {
-    return { ordered: [], stale: [...(this.stale?.names ?? [])] };
+    return { stale: [...this.#stale.names] };
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    return this.runLimited(this.enterForChange(), invocation ?? {}, () =>
+    return this.runLimited(this.#enterRole("ordered"), invocation ?? {}, () =>
       this.#inner.apply(operation, invocation),
     );
   }
@@ -85,36 +79,27 @@ export class RealmService implements Service {
     const run = (): Uint8Array => this.#inner.query(question, invocation);
     const call = invocation ?? {};
     if (invocation?.isOrdered === true) return this.runLimited(this.#enterRole("ordered"), call, run);
-    if (this.mustEndLocal(question)) this.endLocal();
+    if (this.#localUnits >= LOCAL_UNITS_MAX) this.#endLocal();
     const before = invocation?.work?.units ?? 0;
     try {
       const result = this.runLimited(this.#enterRole("local"), call, run);
       this.#localUnits += result.length / WORK.scannedBytesPerUnit;
-      this.stale?.compare(question, result, (ended) => this.runLimited(this.#enter(ended), call, run));
+      this.#stale.compare(question, result, (ended) => this.runLimited(this.#enter(ended), call, run));
       return result;
     } finally {
       this.#localUnits += (invocation?.work?.units ?? 0) - before;
     }
   }
 
-  /** Whether a query, or without `question` another read of the state, needs a new local evaluation. */
-  protected mustEndLocal(question?: Uint8Array): boolean {
-    return question !== undefined && this.#localUnits >= LOCAL_UNITS_MAX;
-  }
-
-  protected endLocal(): void {
+  #endLocal(): void {
     const { local } = this.#evaluations;
-    if (local !== undefined && this.#localUnits > 0) this.stale?.onEnded(local);
+    if (local !== undefined && this.#localUnits > 0) this.#stale.onEnded(local);
     delete this.#evaluations.local;
     this.#localUnits = 0;
   }
 
   describe(): ServiceDescription {
     return this.#runLocally(() => present(this.#inner.describe?.(), "a description"));
-  }
-
-  protected enterForChange(): Evaluation {
-    return this.#enterRole("ordered");
   }
 
   #enterRole(role: Role): Evaluation {
@@ -139,12 +124,10 @@ export class RealmService implements Service {
   /** Runs a command or query of an evaluation that has been entered, and its callbacks, within the version's limits. */
   runLimited<Result>(evaluation: Evaluation, call: Partial<Invocation>, run: () => Result): Result {
     const { realm } = this.version.program;
-    const counted = this.#limits && new CountedCall(this.#limits, call.work, call.isOrdered);
-    const usage = meter.countsSizes ? undefined : call.work?.usage;
-    const start = usage ? clock() : 0;
-    counted?.begin();
+    const counted = new CountedCall(this.#limits, call.work, call.isOrdered);
+    counted.begin();
     try {
-      const endRun = realm.beginRun();
+      const endRun = beginHidingFrames();
       try {
         return run();
       } catch (error) {
@@ -154,16 +137,15 @@ export class RealmService implements Service {
         realm.endCall();
       }
     } catch (error) {
-      throw counted === undefined ? error : counted.errorFor(error);
+      throw counted.errorFor(error);
     } finally {
-      counted?.end();
-      if (usage) usage.ownMillis = clock() - start;
-      if (counted?.failure !== undefined) this.#onLimit(evaluation);
+      counted.end();
+      if (counted.failure !== undefined) this.#onLimit(evaluation);
     }
   }
 
   #inStep<Result>(run: () => Result): Result {
-    return this.#limits === undefined ? run() : runStep(this.#limits, run, () => this.#onLimit(this.#used));
+    return runStep(this.#limits, run, () => this.#onLimit(this.#used));
   }
 
   /** A limit ends code at any place, so the modules' variables may be inconsistent. */
@@ -176,15 +158,11 @@ export class RealmService implements Service {
   /** New modules, as they are after a checkpoint. */
   evaluate(): Evaluation {
     try {
-      return this.loadModules();
+      return this.version.program.evaluate(this.version.rules);
     } catch (error) {
       // Any other error would become the outcome of a command at this replica alone.
       throw new DamagedStateError(`the service's modules cannot be loaded again: ${describeError(error)}`);
     }
-  }
-
-  protected loadModules(): Evaluation {
-    return this.version.program.evaluate(this.version.rules);
   }
 
   #versionIn({ line }: Evaluation): ServiceVersion {
@@ -196,7 +174,7 @@ export class RealmService implements Service {
     const own: Partial<PagedState> = {
       onCheckpoint: () => {
         this.checkpoints += 1;
-        this.endLocal();
+        this.#endLocal();
         this.#evaluations = {};
       },
       load: this.#local(state.load.bind(state)),
@@ -216,7 +194,7 @@ export class RealmService implements Service {
     return {
       ...background,
       step: (onError) => {
-        this.enterForChange();
+        this.#enterRole("ordered");
         return this.version.program.realm.runWithCallbacks(() =>
           this.#inStep(() => background.step(onError)),
         );
@@ -226,9 +204,6 @@ export class RealmService implements Service {
   }
 
   #local<Given extends unknown[], Result>(run: (...given: Given) => Result): (...given: Given) => Result {
-    return (...given) => {
-      if (this.mustEndLocal()) this.endLocal();
-      return this.#runLocally(() => run(...given));
-    };
+    return (...given) => this.#runLocally(() => run(...given));
   }
 }

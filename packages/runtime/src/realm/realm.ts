@@ -11,29 +11,20 @@ import { beginHidingFrames } from "../determinism/output/hidden-stacks.ts";
 import { RUNTIME } from "../instrumentation/insertions.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
-import { meter, resetMeter } from "./metering/meter.ts";
-import { DESTINY, type ModuleGraph } from "./module-graph.ts";
+import { resetMeter } from "./metering/meter.ts";
+import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
-import { type ModulePaths, numberedPaths } from "./module-paths.ts";
 import { NodeModules } from "./node-modules.ts";
 import * as SHARED from "./shared-modules.ts";
 
 type AnyFunction = (...args: unknown[]) => unknown;
 
-/** What a realm is made of. */
-interface RealmParts {
-  /** The script of the realm's inside, relative to `dist/service`. Tests import this module as TypeScript. */
-  readonly script: string;
-  modules(requireAt: (path: string | URL) => unknown, realm: Realm): NodeModules;
-}
-
-const LISTED: RealmParts = { script: "realm/inside.cjs", modules: (requireAt) => new NodeModules(requireAt) };
 const EMPTY = new vm.Script("");
 /** A constant is faster than a member of the global object, and programs do not list it. */
 const DECLARE_RUNTIME = new vm.Script(`const ${RUNTIME} = this.${RUNTIME}; delete this.${RUNTIME};`);
 const LIBRARY_FILE = /\/destiny\/dist\/index\.js$/;
 
-const insideScripts = new Map<string, vm.Script>();
+let insideScript: vm.Script | undefined;
 
 /**
  * A global object with deterministic built-ins, and with Destiny's code for services (docs/adr/service-realm.md).
@@ -42,42 +33,35 @@ const insideScripts = new Map<string, vm.Script>();
 export class Realm implements ModuleRealm {
   readonly global: typeof globalThis = createGlobal();
   readonly inside = {} as typeof Inside;
-  protected readonly node: NodeModules;
-  protected readonly builtInNames: Set<PropertyKey>;
+  readonly #builtInNames: Set<PropertyKey>;
   readonly #checkBuiltIns: () => void;
   readonly #functions = new WeakMap<vm.Script, AnyFunction>();
   readonly #addedGlobals = new WeakMap<ModuleInstances, PropertyDescriptorMap>();
   #entered: ModuleInstances | undefined;
 
-  constructor(isTrial: boolean, { script, modules }: RealmParts = LISTED) {
+  constructor(isTrial: boolean) {
     const { global } = this;
     const requireAt = (path: string | URL): unknown =>
       present(this.#entered, "a running program").requireAt(
         /^file:/.test(`${path}`) ? fileURLToPath(path) : `${path}`,
       );
-    const node = modules(requireAt, this);
-    this.node = node;
+    const node = new NodeModules(requireAt);
     Object.assign(global, node.copiedGlobals);
     PLAIN_PROTOTYPES.add(global.Object.prototype).add(global.Array.prototype);
     const own: Record<string, unknown> = { shared: { ...SHARED }, "node:vm": vm };
-    this.functionOf(insideScript(script))(
-      this.inside,
-      (name: string) => own[name] ?? node.get(name),
-      Uint8Array,
-    );
+    insideScript ??= readInsideScript();
+    this.functionOf(insideScript)(this.inside, (name: string) => own[name] ?? node.get(name), Uint8Array);
     this.#checkBuiltIns = this.inside.prepareRealm(globalThis, isTrial, (name) => node.get(name));
     node.freeze();
     Reflect.set(global, RUNTIME, this.inside.METERING_RUNTIME);
     DECLARE_RUNTIME.runInContext(global);
-    this.builtInNames = new Set(Reflect.ownKeys(global));
+    this.#builtInNames = new Set(Reflect.ownKeys(global));
   }
 
   /** Puts the added globals of an evaluation in place of those of the evaluation before. */
   enter(instances: ModuleInstances): void {
     if (instances !== this.#entered) this.#exchangeGlobals(instances);
-    const { isCounted = false, level = 0, skipsUnusedSteps = false } = instances.compilation;
-    resetMeter(isCounted, level);
-    meter.skipsUnusedSteps = skipsUnusedSteps;
+    resetMeter(instances.isCounted);
     this.inside.forgetLastCall();
   }
 
@@ -93,7 +77,7 @@ export class Realm implements ModuleRealm {
     const { global } = this;
     const added: PropertyDescriptorMap = {};
     for (const name of Reflect.ownKeys(global)) {
-      if (this.builtInNames.has(name)) continue;
+      if (this.#builtInNames.has(name)) continue;
       const described = Reflect.getOwnPropertyDescriptor(global, name);
       if (described && Reflect.deleteProperty(global, name)) added[name] = described;
     }
@@ -105,7 +89,7 @@ export class Realm implements ModuleRealm {
   refuseChanges(): void {
     this.#checkBuiltIns();
     for (const name of Reflect.ownKeys(this.global))
-      if (!this.builtInNames.has(name) && !Reflect.getOwnPropertyDescriptor(this.global, name)?.configurable)
+      if (!this.#builtInNames.has(name) && !Reflect.getOwnPropertyDescriptor(this.global, name)?.configurable)
         throw new Error(`a module defines the global ${String(name)} for good`);
   }
 
@@ -121,29 +105,12 @@ export class Realm implements ModuleRealm {
     if (DESTINY.test(name)) return this.inside.packageOf(name) ?? refuseAction(name);
     if (!isBuiltin(name))
       throw Object.assign(new Error(`Cannot find module '${name}'`), { code: "MODULE_NOT_FOUND" });
-    return this.nodeModule(name);
-  }
-
-  protected nodeModule(name: string): Record<string, unknown> {
     return this.inside.listedModule(name);
-  }
-
-  hasPlaceholders(id: string): boolean {
-    return isBuiltin(id);
-  }
-
-  pathsOf(graph: ModuleGraph): ModulePaths {
-    return numberedPaths(graph);
-  }
-
-  /** Prepares the process for code of a program. Returns the function that undoes this. */
-  beginRun(): () => void {
-    return beginHidingFrames();
   }
 
   /** Runs code of a program. */
   run<Result>(run: () => Result): Result {
-    const endRun = this.beginRun();
+    const endRun = beginHidingFrames();
     try {
       return run();
     } finally {
@@ -188,14 +155,9 @@ function createGlobal(): typeof globalThis {
   }
 }
 
-function insideScript(name: string): vm.Script {
-  const filename = fileURLToPath(new URL(`../../dist/${name}`, import.meta.url));
-  const script =
-    insideScripts.get(name) ??
-    new vm.Script(
-      `(function (exports, require, Uint8Array) { "use strict"; ${readFileSync(filename, "utf8")}\n})`,
-      { filename },
-    );
-  insideScripts.set(name, script);
-  return script;
+/** Tests import this module as TypeScript, so the path leads through `dist`. */
+function readInsideScript(): vm.Script {
+  const filename = fileURLToPath(new URL("../../dist/realm/inside.cjs", import.meta.url));
+  const body = readFileSync(filename, "utf8");
+  return new vm.Script(`(function (exports, require, Uint8Array) { "use strict"; ${body}\n})`, { filename });
 }

@@ -14,7 +14,7 @@ import { traceProgram } from "@destiny/runtime/loading/program-trace";
 import { sourceDigestOf } from "@destiny/runtime/loading/source-digest";
 import { digestOfOutline, type Outline, outlineOf } from "@destiny/runtime/program/version-file/outline";
 import { sharesGlobals } from "@destiny/runtime/program/version-file/shared-globals";
-import { digestAt, hasDigest } from "@destiny/runtime/program/version-file/version-digest";
+import { hasDigest, versionDigestOf } from "@destiny/runtime/program/version-file/version-digest";
 import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../../change/change-options.ts";
 import { runChange } from "../../change/run-change.ts";
@@ -103,14 +103,13 @@ function isOutsideRealm(
 
 function digestsOf(
   survey: Survey,
-  { service: version, program, features }: UpgradeOptions,
+  { service: version, program }: UpgradeOptions,
 ): { programDigest?: string | undefined; sourceDigest?: string; modules?: Outline } {
-  const levels = { featureLevel: features ?? parametersOf(survey.current).featureLevel };
   if (program !== undefined) {
     const sourceDigest = sourceDigestOf(program);
     const modules = traceProgram(program, { execArgv: process.execArgv });
     const inForce = survey.current.programDigest;
-    const programDigest = hasDigest(modules, inForce) ? inForce : digestAt(levels, modules);
+    const programDigest = hasDigest(modules, inForce) ? inForce : versionDigestOf(modules);
     const outline = outlineOf(modules);
     return {
       sourceDigest,

@@ -16,8 +16,6 @@ export interface CallLimits {
   readonly depthMax: number;
   /** The most arguments that one spread or `apply` passes. */
   readonly argumentsMax: number;
-  /** Whether a call can catch the error and go on, as it can after a stack overflow of V8. */
-  readonly isCatchable: boolean;
   /** Whether computing adds to replicated debts. False if the program may take other steps on each machine. */
   readonly isCharged: boolean;
 }
@@ -27,17 +25,7 @@ const CALL_LIMITS: CallLimits = {
   workMax: 200_000,
   depthMax: 1_000,
   argumentsMax: 50_000,
-  isCatchable: false,
   isCharged: true,
-};
-
-/** The limits outside a call, and under earlier rules. They are above what V8's default stack has let a call do. */
-export const RELEASED_CALL_LIMITS: CallLimits = {
-  workMax: Number.POSITIVE_INFINITY,
-  depthMax: 20_000,
-  argumentsMax: 131_072,
-  isCatchable: true,
-  isCharged: false,
 };
 
 /** Level 7 counts no sizes. This is the most that everyday code counts for them in one of that level's seconds. */

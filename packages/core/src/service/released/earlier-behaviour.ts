@@ -1,7 +1,7 @@
 import { Behaviour, type Limited } from "../behaviour.ts";
 import type { CallContext, Declarations } from "../calling/call-context.ts";
 import type { FunctionParts } from "../calling/checked-function.ts";
-import { type CallLimits, RELEASED_CALL_LIMITS } from "../interface/call-limits.ts";
+import { type CallLimits, callLimitsOf } from "../interface/call-limits.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { Transaction } from "../plain-state/transaction.ts";
@@ -43,7 +43,7 @@ export class EarlierBehaviour extends Behaviour {
     if (roles !== undefined) throw new TypeError(`${name} declares roles, which need rules: "0.7"`);
     if (limits !== undefined)
       throw new TypeError('defineService: limits: the definition must name rules: "0.7"');
-    return RELEASED_CALL_LIMITS;
+    return callLimitsOf(undefined);
   }
 
   override contextOf(invocation: Invocation | undefined, declarations: Declarations | null): CallContext {

@@ -22,8 +22,6 @@ export interface CallUsage {
   /** The counted work without sizes, and with them. Absent where that is not counted. */
   units?: number | undefined;
   withSizes?: number | undefined;
-  /** Where sizes are not counted in the realm: `millis` without the loading of modules. */
-  ownMillis?: number | undefined;
 }
 
 /**

@@ -9,14 +9,7 @@ import { withoutProxies } from "./clone-input.ts";
 import { agreedValues } from "./guarded-invocation.ts";
 import { guardResources } from "./resource-guard.ts";
 import { markRandomPool, unusableResult } from "./unusable-values.ts";
-import {
-  clonesAll,
-  isStrictRun,
-  placeholderTime,
-  provisionalTime,
-  VIOLATION_GUARD,
-  violation,
-} from "./violations.ts";
+import { isCheckedRun, placeholderTime, provisionalTime, VIOLATION_GUARD, violation } from "./violations.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 /** The function that runs in place of a built-in function when a guarded service calls it. */
@@ -65,7 +58,7 @@ export function guardBuiltIns(owner: "process" | "realm"): void {
   guardLocale();
   assign(Reflect, FUNCTION_GUARD, VIOLATION_GUARD);
   replaceBuiltIn(globalThis, "structuredClone", (original, self, [value, ...rest]) =>
-    original.call(self, withoutProxies(value, clonesAll()), ...rest),
+    original.call(self, withoutProxies(value, agreedValues() !== undefined), ...rest),
   );
   syncBuiltinESMExports();
 }
@@ -225,7 +218,7 @@ function guardIntlMethods(prototype: object): void {
   };
   // Libraries call `format()` to test a time zone, and after an error would cache that the zone is unknown.
   const substituteBound: Substitute = (_original, _self, args) =>
-    args.length === 0 && isStrictRun() ? unusableResult(INTL_TEXT) : substitute();
+    args.length === 0 && isCheckedRun() ? unusableResult(INTL_TEXT) : substitute();
   for (const [name, { get }] of Object.entries(Object.getOwnPropertyDescriptors(prototype))) {
     if (name !== "constructor" && get === undefined) replaceBuiltIn(prototype, name, substitute);
     if (get === undefined || (name !== "compare" && name !== "format")) continue;

@@ -112,7 +112,7 @@ function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result
 
 /**
  * Runs a conversion under the determinism guard, without agreed time or random numbers. The guard is
- * installed for the call if necessary, because a cluster below feature level 3 runs without it.
+ * installed for the call if necessary, because a process whose service is in the realm runs without it.
  */
 function runUnderGuard<Result>(version: string, run: () => Result): Result {
   return observed(`the conversion to version ${version}`, () =>

@@ -17,15 +17,6 @@ import { sizeMeter } from "../built-ins/size-meter.ts";
 import { isCalledFrom, OWN_FILE } from "./call-sites.ts";
 import { violation, withoutNoting } from "./violations.ts";
 
-/** How the guard treats a service's use of its machine. */
-export interface ResourcePolicy {
-  readonly allow: readonly Resource[];
-  /** Called before each use of another resource. Throws to refuse the use. */
-  readonly onUse: (resource: Resource, name: string) => void;
-  /** Is told when the program's own files read `NODE_ENV`, and throws to refuse that. */
-  readonly onNodeEnv?: ((trap: Callee) => void) | undefined;
-}
-
 type Assign = (owner: object, name: string, value: unknown) => void;
 type AnyFunction = (...args: unknown[]) => unknown;
 
@@ -87,38 +78,37 @@ const GUARDED: Record<Resource, readonly (readonly [object, string, string[]?])[
 /** Finding the file that reads `NODE_ENV` takes a stack trace. */
 const NODE_ENV_STEPS = 1_200;
 
-let policy: ResourcePolicy = { allow: [], onUse: () => undefined };
+/** Undefined until a service runs in this process. Nothing is refused then. */
+let allowed: readonly Resource[] | undefined;
 
-/**
- * The `onUse` of the rule `guardedResources`. Its text becomes part of replies, so a change needs new rules.
- */
-export function refuseUse(resource: Resource, name: string): never {
+/** The text becomes part of replies, so a change needs a feature level. */
+function refuseUse(resource: Resource, name: string): never {
   throw violation(
     `${name} cannot be used in a service: each replica has its own ${resource}. ` +
       `Pass data as an argument or as founding data, or define the service with allow: ["${resource}"]`,
   );
 }
 
-/** Sets the policy for the service that runs in this process. Returns the policy before. */
-export function setResourcePolicy(next: ResourcePolicy): ResourcePolicy {
-  const before = policy;
-  policy = next;
+/** Sets the resources that the service in this process may use. Returns those before. */
+export function setAllowed(next: readonly Resource[] | undefined): readonly Resource[] | undefined {
+  const before = allowed;
+  allowed = next;
   return before;
 }
 
 /** Runs a function for which further resources are allowed. */
 export function allowing<Result>(further: readonly Resource[], run: () => Result): Result {
-  const before = setResourcePolicy({ ...policy, allow: [...policy.allow, ...further] });
+  const before = setAllowed(allowed && [...allowed, ...further]);
   try {
     return run();
   } finally {
-    policy = before;
+    allowed = before;
   }
 }
 
 /**
  * Replaces, by `assign`, Node's functions for files, the environment, processes and the network with ones
- * that follow the policy while a guarded service runs. threat-model.md lists what this guard does not withstand.
+ * that refuse a guarded service what it is not allowed. threat-model.md lists what this guard does not withstand.
  */
 export function guardResources(assign: Assign): void {
   for (const resource of Object.keys(GUARDED) as Resource[]) {
@@ -137,27 +127,26 @@ function functionNamesOf(owner: object): string[] {
   return Object.keys(owner).filter((name) => /^[a-z]/.test(name));
 }
 
-/** Applies the policy to a use that has no guarded function. */
+/** Refuses a use that has no guarded function, unless the resource is allowed. */
 export function checkUse(resource: Resource, name: string): void {
-  if (isRestricted(resource)) policy.onUse(resource, name);
+  if (isRestricted(resource)) refuseUse(resource, name);
 }
 
 /** Whether the service's definition allows it the environment. */
 export function isEnvironmentAllowed(): boolean {
-  return policy.allow.includes("environment");
+  return allowed?.includes("environment") === true;
 }
 
 function isRestricted(resource: Resource): boolean {
-  return currentScope() === "guarded service" && !policy.allow.includes(resource);
+  return currentScope() === "guarded service" && allowed !== undefined && !allowed.includes(resource);
 }
 
 function guardFunction(original: AnyFunction, resource: Resource, name: string): AnyFunction {
   function apply(target: AnyFunction, self: unknown, args: unknown[]): unknown {
     if (isRestricted(resource) && !isHarmless(name, args[0]) && !isCalledFrom(ERROR_DESCRIBERS, apply)) {
       // Node catches errors of calls that it makes only on some machines, such as those that print in colour.
-      if (isCalledFrom(/^node:internal\/(?!modules)/, apply))
-        withoutNoting(() => policy.onUse(resource, name));
-      else policy.onUse(resource, name);
+      if (isCalledFrom(/^node:internal\/(?!modules)/, apply)) withoutNoting(() => refuseUse(resource, name));
+      else refuseUse(resource, name);
     }
     return Reflect.apply(target, self, args);
   }
@@ -178,9 +167,9 @@ function isHarmless(name: string, first: unknown): boolean {
 
 /** What a service finds in `NODE_ENV` if it may not read variables. `trap` is the function that the read has called. */
 export function fixedNodeEnv(trap: Callee): string | undefined {
-  if (!isRestricted("environment") || policy.onUse !== refuseUse) return undefined;
+  if (!isRestricted("environment")) return undefined;
   sizeMeter.count(NODE_ENV_STEPS);
-  if (policy.onNodeEnv !== undefined && isCalledFrom(OWN_FILE, trap)) policy.onNodeEnv(trap);
+  if (isCalledFrom(OWN_FILE, trap)) checkVariable("NODE_ENV", trap);
   // Many libraries read NODE_ENV in every call, so it has one value at all replicas.
   return "production";
 }
@@ -201,9 +190,9 @@ function guardVariables(variables: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return new Proxy(variables, { ...Object.fromEntries(traps), get });
 }
 
-/** Applies the policy to a use of `process.env`. */
-export function checkVariable(key: PropertyKey | undefined, trap: Callee): void {
+/** Refuses a use of `process.env`, unless the environment is allowed. */
+function checkVariable(key: PropertyKey | undefined, trap: Callee): void {
   // Node itself reads variables, for example to choose the colours of `console.log`.
   if (!isRestricted("environment") || typeof key === "symbol" || isCalledFrom(/^node:/, trap)) return;
-  policy.onUse("environment", key === undefined ? "process.env" : `process.env.${key}`);
+  refuseUse("environment", key === undefined ? "process.env" : `process.env.${key}`);
 }

@@ -20,7 +20,7 @@ export function repeatThrough(next: Invocation | undefined): void {
   invocation = next;
 }
 
-/** The `runner` of a strict policy that gives functions a second run. */
+/** The `runner` of a policy that gives functions a second run. */
 export const SECOND_RUN: FunctionGuard = {
   call(code) {
     let hasProvisionalTime = false;

@@ -1,6 +1,6 @@
 // Values that a library may keep between calls, and whose every use in a service is a violation.
 
-import { isStrictRun, violation } from "./violations.ts";
+import { isCheckedRun, violation } from "./violations.ts";
 
 /** Shorter arrays are keys, seeds and single ids. */
 const POOL_BYTES_MIN = 128;
@@ -13,7 +13,7 @@ export function markRandomPool(pool: unknown, message: string): void {
   if (!ArrayBuffer.isView(pool) || pool.byteLength < POOL_BYTES_MIN || Object.hasOwn(pool, "length")) return;
   Reflect.defineProperty(pool, "length", {
     get() {
-      if (isStrictRun()) throw violation(message);
+      if (isCheckedRun()) throw violation(message);
       return Reflect.get(Object.getPrototypeOf(pool), "length", pool);
     },
   });

@@ -6,20 +6,12 @@ import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { currentScope, inScope } from "../../program/command-scope.ts";
 import { sizeMeter } from "../built-ins/size-meter.ts";
 import { isCalledFrom } from "./call-sites.ts";
-import { agreedValues } from "./guarded-invocation.ts";
+import { addCallerText } from "./caller-text.ts";
 
-/** How the guard treats violations that a service catches. */
+/** Whether a function gets a second run after a violation. */
 export interface ViolationPolicy {
-  /** Whether a violation fails its function even if that function catches the error. */
-  readonly isStrict: boolean;
-  /** As `takesFalsyIssues` of the guard. */
-  readonly falsyIssues?: boolean;
-  /** Whether `structuredClone` takes maps, sets and instances that hold parts of the state. By default, it does in calls. */
-  readonly clonesAll?: () => boolean;
-  /** Is told of a violation that has not failed its function. */
+  /** Is told of a violation that only the first run has met. */
   readonly onCaught?: ((violation: Error) => void) | undefined;
-  /** Is given what a function has thrown. */
-  readonly onThrown?: ((error: unknown) => void) | undefined;
   /** Runs the functions in place of the guard, which runs each once. */
   readonly runner?: FunctionGuard | undefined;
 }
@@ -37,7 +29,7 @@ export interface Run {
 /** The error, and the stack traces by which the guard finds the caller. */
 const VIOLATION_STEPS = 6_000;
 
-let policy: ViolationPolicy = { isStrict: false };
+let policy: ViolationPolicy = {};
 let running: Run | undefined;
 
 /** Sets the policy for the service that runs in this process. Returns the policy before. */
@@ -48,13 +40,8 @@ export function setViolationPolicy(next: ViolationPolicy): ViolationPolicy {
 }
 
 /** Whether a function is running that fails even if it catches a violation. */
-export function isStrictRun(): boolean {
-  return policy.isStrict && running !== undefined && currentScope() === "guarded service";
-}
-
-/** What the policy's member of this name says. */
-export function clonesAll(): boolean {
-  return policy.clonesAll?.() ?? agreedValues() !== undefined;
+export function isCheckedRun(): boolean {
+  return running !== undefined && currentScope() === "guarded service";
 }
 
 /** Notes a violation of the running function, and returns the error to throw. */
@@ -97,10 +84,10 @@ export const VIOLATION_GUARD: FunctionGuard = {
   call: (code) => (policy.runner ? policy.runner.call(code) : runChecked({}, code)),
   pure: (code) => (policy.runner ? policy.runner.pure(code) : runChecked({}, code)),
   isComparedByNode: (callee) => isCalledFrom(/^node:internal\/util\/comparisons$/, callee),
-  takesFalsyIssues: () => policy.falsyIssues === true,
+  takesFalsyIssues: () => true,
 };
 
-/** Runs a function once, and throws its first violation if the policy is strict. */
+/** Runs a function once, and throws its first violation. */
 export function runChecked<Result>(run: Run, code: () => Result): Result {
   const outer = running;
   running = run;
@@ -109,12 +96,11 @@ export function runChecked<Result>(run: Run, code: () => Result): Result {
     result = code();
   } catch (error) {
     running = outer;
-    policy.onThrown?.(error);
-    throw policy.isStrict && !(error instanceof DamagedStateError) ? (run.violation ?? error) : error;
+    addCallerText(error);
+    throw error instanceof DamagedStateError ? error : (run.violation ?? error);
   }
   running = outer;
-  if (policy.isStrict && run.violation !== undefined) throw run.violation;
-  reportCaught(run.violation);
+  if (run.violation !== undefined) throw run.violation;
   return result;
 }
 

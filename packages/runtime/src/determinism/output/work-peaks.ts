@@ -62,14 +62,14 @@ export class WorkPeaks {
     this.#peaks.clear();
   }
 
-  add({ name, millis, ownMillis = millis, units = 0, withSizes }: CallUsage): void {
+  add({ name, millis, units = 0, withSizes }: CallUsage): void {
     if (name === undefined) return;
     const known = this.#peaks.get(name);
     if (known === undefined && this.#peaks.size >= STATISTICS_LIMITS.functions) return;
     const peak = known ?? [0, 0, 0];
     if (known === undefined) this.#peaks.set(name, peak);
     peak[0] = Math.max(peak[0], Math.ceil(units));
-    if (withSizes === undefined) peak[2] = Math.max(peak[2], Math.ceil(ownMillis));
+    if (withSizes === undefined) peak[2] = Math.max(peak[2], Math.ceil(millis));
     else peak[1] = Math.max(peak[1], Math.ceil(withSizes));
     this.#isSaved = false;
   }

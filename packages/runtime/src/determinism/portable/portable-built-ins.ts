@@ -1,5 +1,5 @@
 import { freezeClass } from "@destiny/core/service/values/freeze-class";
-import { isPortableScope } from "../../program/command-scope.ts";
+import { isInService } from "../../program/command-scope.ts";
 import { restoreFastAccess, shadowableAccessor } from "../built-ins/freeze-built-ins.ts";
 import { ITERATOR_PROTOTYPE } from "../built-ins/list-built-ins.ts";
 import {
@@ -17,13 +17,6 @@ type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
 type IsActive = () => boolean;
 type Undo = () => void;
-/** What the caller of `getter` finds in place of one of the {@link ABSENT_MEMBERS}. */
-export type StandIn = (name: string, getter: () => unknown) => unknown;
-
-interface Replacing {
-  readonly isActive: IsActive;
-  readonly standIn?: StandIn | undefined;
-}
 
 const absent = (...names: string[]): object => Object.fromEntries(names.map((name) => [name, undefined]));
 
@@ -51,12 +44,6 @@ const NEWER_MEMBERS: readonly (readonly [owner: object, members: object])[] = [
   [globalThis.Uint8Array.prototype, absent("toBase64", "toHex", "setFromBase64", "setFromHex")],
 ];
 for (const [, members] of NEWER_MEMBERS) freezeClass(members);
-
-/** The newer members that are undefined in a call. */
-export const ABSENT_MEMBERS: readonly (readonly [owner: object, name: string])[] = NEWER_MEMBERS.flatMap(
-  ([owner, members]) =>
-    Object.entries(members).flatMap(([name, portable]) => (portable ? [] : [[owner, name] as const])),
-);
 
 const convertText: Substitute = (original, self, args) =>
   convertAsUnicode14(String.prototype.concat.call(self), (text) => original.apply(text, args) as string);
@@ -109,8 +96,8 @@ const DIFFERING_FUNCTIONS: readonly (readonly [owner: object, name: string, subs
  * (docs/adr/node-versions.md). Other code sees no change. Returns the function that undoes the installation.
  * `isActive` may include more code.
  */
-export function installPortableBuiltIns(isActive: IsActive = isPortableScope, standIn?: StandIn): Undo {
-  const restorers = replaceIn(() => true, { isActive, standIn });
+export function installPortableBuiltIns(isActive: IsActive = isInService): Undo {
+  const restorers = replaceIn(() => true, isActive);
   return () => {
     for (const restore of restorers) restore();
     restoreFastAccess(Math);
@@ -121,28 +108,23 @@ export function installPortableBuiltIns(isActive: IsActive = isPortableScope, st
 export function installPortableMethods(): void {
   const isInherited = (owner: object): boolean =>
     owner === ITERATOR_PROTOTYPE || (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
-  replaceIn(isInherited, { isActive: isPortableScope });
+  replaceIn(isInherited, isInService);
 }
 
-function replaceIn(includes: (owner: object) => boolean, replacing: Replacing): Undo[] {
+function replaceIn(includes: (owner: object) => boolean, isActive: IsActive): Undo[] {
   const restorers: Undo[] = [];
   for (const [owner, members] of NEWER_MEMBERS.filter(([each]) => includes(each)))
     for (const [name, portable] of Object.entries(members))
-      restorers.push(replaceMember(owner, name, portable, replacing));
+      restorers.push(replaceMember(owner, name, portable, isActive));
   for (const [owner, name, substitute] of DIFFERING_FUNCTIONS)
-    if (includes(owner)) restorers.push(replaceFunction(owner, name, substitute, replacing.isActive));
+    if (includes(owner)) restorers.push(replaceFunction(owner, name, substitute, isActive));
   return restorers;
 }
 
-function replaceMember(
-  owner: object,
-  name: string,
-  portable: unknown,
-  { isActive, standIn }: Replacing,
-): Undo {
+function replaceMember(owner: object, name: string, portable: unknown, isActive: IsActive): Undo {
   const native = Object.getOwnPropertyDescriptor(owner, name);
   function get(this: unknown): unknown {
-    if (isActive()) return portable ?? standIn?.(name, get);
+    if (isActive()) return portable;
     return native?.get === undefined ? native?.value : native.get.call(this);
   }
   Object.defineProperty(owner, name, { ...shadowableAccessor(owner, name, get), configurable: true });

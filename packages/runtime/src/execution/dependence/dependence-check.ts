@@ -9,7 +9,6 @@ import { failureText } from "@destiny/core/service/values/failure-text";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { runGuarded } from "../../determinism/guard/guarded-invocation.ts";
-import { repeatThrough } from "../../determinism/guard/second-run.ts";
 import { withoutOutput } from "../../realm/machine-modules.ts";
 import type { Evaluation } from "../../realm/realm-program.ts";
 import type { RealmService } from "../../realm/realm-service.ts";
@@ -107,18 +106,16 @@ export class DependenceCheck {
     } catch {
       // A service's `restore` may refuse the copy. That must not become the outcome of the real run.
       this.skip();
-    } finally {
-      repeatThrough(undefined);
     }
     return real.finish();
   }
 
   #compare(recording: Recording, real: Effects): void {
-    const isDeclared = recording.call.method === "query" && this.#service.hasDeclaredQueries;
+    const isQuery = recording.call.method === "query";
     const others = [real];
     if (this.#used !== undefined) others.push(this.#repeat(recording, this.#used));
-    if (isDeclared) this.#reading ??= this.#service.evaluate();
-    const reading = isDeclared ? this.#reading : undefined;
+    if (isQuery) this.#reading ??= this.#service.evaluate();
+    const reading = isQuery ? this.#reading : undefined;
     if (reading !== undefined) others.push(this.#repeat(recording, reading));
     const evaluation = this.#service.evaluate();
     const fresh = this.#repeat(recording, evaluation);
@@ -127,7 +124,7 @@ export class DependenceCheck {
       recording.call.onDependence({
         difference,
         results: [result, fresh.result],
-        advice: isDeclared ? QUERY_ADVICE : ADVICE,
+        advice: isQuery ? QUERY_ADVICE : ADVICE,
       });
     for (const [part, difference] of Object.entries(DIFFERENCES) as [keyof Effects, string][]) {
       const other = others.find((each) => each[part] !== fresh[part]);
@@ -138,11 +135,7 @@ export class DependenceCheck {
       report("reads data of the state that it skips when it is repeated", fresh);
   }
 
-  #repeat(
-    recording: Recording,
-    evaluation: Evaluation,
-    isSecondRun = false,
-  ): Effects & { readonly read: ReadParts } {
+  #repeat(recording: Recording, evaluation: Evaluation): Effects & { readonly read: ReadParts } {
     const { call, answers, before } = recording;
     const { place } = this.#service.version;
     this.#copy ??= this.#createCopy();
@@ -152,11 +145,7 @@ export class DependenceCheck {
     copy.state.observe?.(read);
     evaluation.enter();
     evaluation.line[place]?.lendFunctions?.(copy);
-    // Under released rules, the guard may ask for a second run.
-    let needsSecondRun = false;
-    const repeat = (): boolean => (needsSecondRun = !isSecondRun);
-    const invocation = Object.assign(answers.replay(run.requests), { repeat });
-    repeatThrough(invocation);
+    const invocation = answers.replay(run.requests);
     const data = before.changeCopy(copy.state, () =>
       run.execute(() =>
         runGuarded(
@@ -166,7 +155,7 @@ export class DependenceCheck {
         ),
       ),
     );
-    return needsSecondRun ? this.#repeat(recording, evaluation, true) : { ...run.effectsWith(data), read };
+    return { ...run.effectsWith(data), read };
   }
 
   /** The evaluation is used for nothing else, because `initial` runs in it. */

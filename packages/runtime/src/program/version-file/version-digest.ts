@@ -1,5 +1,3 @@
-import { rulesOf } from "@destiny/core/kernel/rules";
-import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { digestOfModules } from "./modules-digest.ts";
 import { digestOfOutline, outlineOf } from "./outline.ts";
 import type { ProgramModule } from "./program-module.ts";
@@ -9,17 +7,12 @@ export function versionDigestOf(modules: readonly ProgramModule[]): string {
   return digestOfOutline(outlineOf(modules));
 }
 
-/** The digest by which a new change names these modules, from feature level 5 on. */
-export function digestAt(levels: ServiceLevels, modules: readonly ProgramModule[]): string {
-  return rulesOf(levels).versionFiles ? versionDigestOf(modules) : digestOfModules(modules);
-}
-
 /** Whether an epoch with this digest names these modules. A digest stays in force when the level is raised. */
 export function hasDigest(modules: readonly ProgramModule[], digest: string | undefined): boolean {
   return digest === versionDigestOf(modules) || digest === digestOfModules(modules);
 }
 
-/** The program that has this digest. The digest of earlier levels reads all sources, and so is tried last. */
+/** The program that has this digest. `digestOfModules` reads all sources, and so is tried last. */
 export function findByDigest(
   programs: readonly (readonly ProgramModule[])[],
   digest: string | undefined,

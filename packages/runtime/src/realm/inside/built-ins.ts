@@ -2,9 +2,17 @@ import { freezeBuiltIns } from "../../determinism/built-ins/freeze-built-ins.ts"
 import { listBuiltIns } from "../../determinism/built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../determinism/built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../determinism/guard/determinism-guard.ts";
+import { installPortableBuiltIns } from "../../determinism/portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
 import { countSizeSteps } from "../metering/meter.ts";
+import { alignEngine } from "./listed/engine-differences.ts";
+import { prepareErrors } from "./listed/errors.ts";
+import { guardLocaleAlways } from "./listed/intl.ts";
+import { keepListedLanguage, LANGUAGE_GLOBALS } from "./listed/language.ts";
+import { type GuardedModules, nodeGlobals } from "./listed/node-parts.ts";
+import { structuredClone } from "./listed/structured-clone.ts";
 import { installMetering } from "./metering/runtime.ts";
+import { installPrices, preparePrices } from "./prices/install-prices.ts";
 import { exemptBuiltIns } from "./prices/own-functions.ts";
 
 type Global = typeof globalThis;
@@ -24,25 +32,18 @@ const ERRORS = [
 /** The further classes of the values that Node's modules return. */
 const RETURNED = ["Object", "Function", "Array", "ArrayBuffer", "Uint8Array"] as const;
 
-/** The steps in which realms differ. */
-interface OwnBuiltIns {
-  /** Replaces what differs between machines and versions of Node. */
-  hideMachine(): void;
-  /** The globals that stand in for Node's. They must be frozen, except in a trial. */
-  nodeGlobals(): object;
-}
-
 /**
- * Makes the built-ins of this realm deterministic, and freezes them unless the realm is for a trial. `outer` is
- * the global object of the process. Returns a function that throws if a built-in has changed.
+ * Leaves this realm only the listed built-ins, makes them deterministic, and freezes them unless the realm is for a
+ * trial. `outer` is the global object of the process. Returns a function that throws if a built-in has changed.
  */
-export function prepareBuiltIns(outer: Global, isTrial: boolean, own: OwnBuiltIns): () => void {
+export function prepareRealm(outer: Global, isTrial: boolean, node: GuardedModules): () => void {
+  keepListedLanguage();
   const replaced = [...listBuiltIns()];
   fixClock();
-  addOwnMembers(outer);
+  addOwnMembers();
   guardBuiltIns("realm");
   replaced.push(...listBuiltIns());
-  own.hideMachine();
+  hideMachine();
   installMetering();
   for (const name of [...ERRORS, ...RETURNED]) acceptInstances(globalThis[name], outer[name]);
   printPlainly(outer);
@@ -57,7 +58,7 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean, own: OwnBuiltIn
   );
   // The replica then recognises what a service throws.
   for (const name of ERRORS) Object.setPrototypeOf(globalThis[name].prototype, outer[name].prototype);
-  Object.assign(globalThis, own.nodeGlobals());
+  Object.assign(globalThis, nodeGlobals(outer, node, isTrial));
   if (isTrial) {
     exemptBuiltIns(builtIns);
     return watchChanges([
@@ -69,13 +70,21 @@ export function prepareBuiltIns(outer: Global, isTrial: boolean, own: OwnBuiltIn
   freezeBuiltIns(builtIns, true);
   exemptBuiltIns(builtIns);
   fixGlobals();
+  installPrices(LANGUAGE_GLOBALS);
   return () => undefined;
 }
 
-function addOwnMembers(outer: Global): void {
-  // Before version 24, Node adds these symbols only to the process.
-  for (const name of ["dispose", "asyncDispose"])
-    if (!(name in Symbol)) Object.defineProperty(Symbol, name, { value: Reflect.get(outer.Symbol, name) });
+/** A loading module finds the same built-ins as a call, so a package chooses the same code on every Node. */
+function hideMachine(): void {
+  installPortableBuiltIns(() => true);
+  alignEngine();
+  guardLocaleAlways();
+  prepareErrors();
+  preparePrices();
+  Object.assign(globalThis, { structuredClone });
+}
+
+function addOwnMembers(): void {
   Object.assign(Math, { random: () => fixedRandom() });
   Object.assign(Error, { prepareStackTrace: undefined });
   Object.assign(process, { nextTick: afterCall });
@@ -134,7 +143,7 @@ function fixClock(): void {
 }
 
 /** Runs a callback when the running call has ended. */
-export function afterCall(callback: Callback, ...args: unknown[]): void {
+function afterCall(callback: Callback, ...args: unknown[]): void {
   countSizeSteps(CALLBACK_STEPS);
   void Promise.resolve().then(() => callback(...args));
 }
@@ -182,7 +191,7 @@ function printPlainly(outer: Global): void {
 }
 
 /** Makes `instanceof` true for the process's instances of a class too, such as a `Buffer` for `Uint8Array`. */
-export function acceptInstances(own: object, outer: object): void {
+function acceptInstances(own: object, outer: object): void {
   const inherits = Function.prototype[Symbol.hasInstance];
   Object.defineProperty(own, Symbol.hasInstance, {
     value(this: object, value: unknown): boolean {

@@ -19,12 +19,11 @@ import { nextCollections } from "@destiny/core/service/versions/next-version";
 import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
-import { afterCall } from "./built-ins.ts";
+import { meter } from "../metering/meter.ts";
 import { METERING_RUNTIME } from "./metering/runtime.ts";
-import { countedExport, countsOwnFunctions } from "./prices/own-functions.ts";
+import { countedExport } from "./prices/own-functions.ts";
 
 export {
-  afterCall,
   convertCollections,
   convertSnapshot,
   entryInspector,
@@ -89,7 +88,7 @@ const countedPackages = new Map<string, Record<string, unknown>>();
 /** The exports of one of Destiny's packages for the running evaluation. Undefined if a program cannot import it. */
 export function packageOf(name: string): Record<string, unknown> | undefined {
   const exports = PACKAGES[name];
-  if (exports === undefined || !countsOwnFunctions()) return exports;
+  if (exports === undefined || !meter.isInstrumented) return exports;
   if (!countedPackages.has(name)) {
     const entries = Object.entries(exports).map(([key, value]) => [key, countedExport(key, value)]);
     countedPackages.set(name, Object.freeze(Object.fromEntries(entries)));

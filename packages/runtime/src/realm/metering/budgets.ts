@@ -7,10 +7,8 @@ import { sizeMeter } from "../../determinism/built-ins/size-meter.ts";
 import { throwingSnapshot } from "./counted-errors.ts";
 import { CountedCall, countSizeSteps, countSteps, meter, noteThrown, resetMeter } from "./meter.ts";
 
-const NEWER_ZOD_LEVEL = 9;
-
 sizeMeter.count = countSizeSteps;
-sizeMeter.isEnabled = () => meter.countsSizes;
+sizeMeter.isEnabled = () => meter.isInstrumented;
 
 /** The background step that is running. */
 let step: { readonly limits: CallLimits; readonly onLimit: () => void; units: number } | undefined;
@@ -47,7 +45,7 @@ export function runStep<Result>(
     step = undefined;
     // A trial that is ended by force skips the `finally` blocks inside it.
     meter.call = undefined;
-    resetMeter(meter.isInstrumented, meter.level);
+    resetMeter(meter.isInstrumented);
   }
 }
 
@@ -61,8 +59,8 @@ export function countingGuard(inner: FunctionGuard): FunctionGuard {
       step === undefined || meter.call !== undefined ? pure(code) : inStep(step, () => pure(code)),
     count: countSteps,
     countSize: countSizeSteps,
-    countsSizes: () => meter.countsSizes && meter.call !== undefined,
-    newestZod: () => (meter.level >= NEWER_ZOD_LEVEL ? ZOD_MINORS.newest : ZOD_MINORS.oldest),
+    countsSizes: () => meter.call !== undefined,
+    newestZod: () => ZOD_MINORS.newest,
     isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
   } satisfies FunctionGuard);
 }

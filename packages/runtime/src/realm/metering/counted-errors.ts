@@ -19,7 +19,7 @@ export function countThrown(error: unknown): unknown {
   if (call === undefined) return error;
   const snapshot = countedSnapshot(call.failure ?? error);
   // Even `instanceof` runs the code of a proxy.
-  const passed = meter.countsSizes && inheritsFromProxy(error) ? snapshot : error;
+  const passed = inheritsFromProxy(error) ? snapshot : error;
   const accessSteps = limits.workMax * STEPS_PER_UNIT - call.stepsMax || 0;
   const thrown = call.failure ?? passed;
   if (meter.steps + meter.sizeSteps + accessSteps > LIGHT_STEPS_MAX) HEAVY_ERRORS.add(Object(thrown));
@@ -31,13 +31,13 @@ export function throwingSnapshot<Result>(run: () => Result): Result {
   try {
     return run();
   } catch (error) {
-    throw meter.countsSizes && !(error instanceof DamagedStateError) ? countedSnapshot(error) : error;
+    throw error instanceof DamagedStateError ? error : countedSnapshot(error);
   }
 }
 
-/** The steps of getters become size steps, because feature level 7 has not counted them. */
+/** The steps of getters count as size steps. */
 function countedSnapshot(error: unknown): unknown {
-  if (!meter.countsSizes || Object(error) !== error) return error;
+  if (Object(error) !== error) return error;
   const before = meter.steps + meter.sizeSteps;
   const { snapshot, steps } = withoutSteps(() => ({
     snapshot: takeSnapshot(error as object),

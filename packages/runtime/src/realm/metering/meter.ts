@@ -1,9 +1,9 @@
 // Counts the steps and the depth of the running call, and ends the call at a limit (docs/adr/metering.md).
-import { type CallLimits, RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
+import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import { withOriginal } from "@destiny/core/service/values/original-error";
 import type { CallUsage, WorkMeter } from "@destiny/core/service/values/work";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { restoreMessage, SIZES_LEVEL } from "../../instrumentation/insertions.ts";
+import { restoreMessage } from "../../instrumentation/insertions.ts";
 
 type Limit = "workMax" | "depthMax" | "argumentsMax";
 
@@ -15,13 +15,19 @@ export const STEPS_PER_UNIT = 100;
  * @public
  */
 export const SIZE_MARGIN = 3;
-/** The part of a call's limit that Destiny's own functions have in addition, because feature level 8 does not count them. */
+/** The part of a call's limit that Destiny's own functions have in addition. */
 export const OWN_MARGIN = 0.5;
 /** An ordered call that computes less is charged nothing for that. */
 const CHARGED_UNITS_MIN = 128;
 /** The least charge for a call that reaches a limit. It covers loading the modules anew. */
 const FAILURE_UNITS = 40_000;
-const ALIKE_LEVEL = 9;
+/** The limits while no call runs. Code can catch their error, as it can after a stack overflow of V8. */
+export const LIMITS_OUTSIDE_CALLS: CallLimits = {
+  workMax: Number.POSITIVE_INFINITY,
+  depthMax: 20_000,
+  argumentsMax: 131_072,
+  isCharged: false,
+};
 /** V8's message in all supported versions of Node. */
 const OVERFLOW = "Maximum call stack size exceeded";
 
@@ -46,20 +52,12 @@ export const meter: {
   /** So many size steps take nothing from `stepsMax`. */
   sizeRoom: number;
   stepsMax: number;
-  /** Whether the steps of the running call neither have a limit nor are charged. */
-  ignoresSteps: boolean;
   depth: number;
   limits: CallLimits;
   /** Absent while modules load, in `initial` and in `convert`, where only depth and arguments are limited. */
   call: CountedCall | undefined;
   /** Whether the modules of the running evaluation are instrumented. */
   isInstrumented: boolean;
-  /** The running evaluation's `Instrumentation.level`, or 0. */
-  level: number;
-  /** Whether that level has the rule `countedSizes`. */
-  countsSizes: boolean;
-  /** As in the running evaluation's `Compilation`. */
-  skipsUnusedSteps: boolean;
   /** Whether counted code has ever reached the end of this process's stack. */
   hasOverflowed: boolean;
 } = {
@@ -67,15 +65,11 @@ export const meter: {
   sizeSteps: 0,
   ownSteps: 0,
   sizeRoom: Number.POSITIVE_INFINITY,
-  ignoresSteps: false,
   stepsMax: Number.POSITIVE_INFINITY,
   depth: 0,
-  limits: RELEASED_CALL_LIMITS,
+  limits: LIMITS_OUTSIDE_CALLS,
   call: undefined,
   isInstrumented: false,
-  level: 0,
-  countsSizes: false,
-  skipsUnusedSteps: false,
   hasOverflowed: false,
 };
 
@@ -98,7 +92,7 @@ export class CountedCall {
 
   /** The steps for which the accesses so far have left room. */
   get stepsMax(): number {
-    if (this.failure !== undefined && !this.#limits.isCatchable) return -1;
+    if (this.failure !== undefined) return -1;
     const { workMax } = this.#limits;
     const excess = Math.max(0, meter.sizeSteps - meter.sizeRoom);
     return (workMax - (this.#work.units - this.#unitsBefore)) * STEPS_PER_UNIT - excess;
@@ -107,7 +101,6 @@ export class CountedCall {
   /** Counts all code for this call, until {@link end}. */
   begin(): void {
     begin(this, this.#limits);
-    meter.ignoresSteps = meter.skipsUnusedSteps && this.#isOrdered && this.#limits.isCatchable;
   }
 
   /** What the call throws in place of an error: {@link failure}, if the call has reached a limit. */
@@ -119,14 +112,14 @@ export class CountedCall {
   /** Adds the call's computing to the work by which clients take turns. */
   end(): void {
     const work = this.#work;
-    const { workMax, isCatchable, isCharged } = this.#limits;
+    const { workMax, isCharged } = this.#limits;
     const units = (meter.steps + meter.sizeSteps + meter.ownSteps) / STEPS_PER_UNIT;
     if (work.usage !== undefined) this.#noteUsage(work.usage);
-    begin(undefined, RELEASED_CALL_LIMITS);
+    begin(undefined, LIMITS_OUTSIDE_CALLS);
     if (this.failure !== undefined) {
       // If the real stack has overflowed, each replica has done another amount of work.
-      const most = workMax + (meter.countsSizes ? sizeRoomOf(this.#limits) : 0);
-      work.units = this.#unitsBefore + Math.max(FAILURE_UNITS, isCatchable ? 0 : most);
+      const most = workMax + sizeRoomOf(this.#limits);
+      work.units = this.#unitsBefore + Math.max(FAILURE_UNITS, most);
     } else if (!this.#isOrdered) work.units += units;
     else if (isCharged) work.units += roundedCharge(units);
   }
@@ -134,10 +127,9 @@ export class CountedCall {
   #noteUsage(usage: CallUsage): void {
     const units = this.#work.units - this.#unitsBefore + meter.steps / STEPS_PER_UNIT;
     const withSizes = units + meter.sizeSteps / STEPS_PER_UNIT;
-    if (this.#limits.workMax === Number.POSITIVE_INFINITY) return;
     usage.workShare = Math.min(1, shareOfLimit(this.#limits, units, withSizes));
     usage.units = units;
-    usage.withSizes = meter.countsSizes ? withSizes : undefined;
+    usage.withSizes = withSizes;
   }
 }
 
@@ -162,28 +154,19 @@ function begin(call: CountedCall | undefined, limits: CallLimits): void {
   meter.sizeSteps = 0;
   meter.ownSteps = 0;
   meter.sizeRoom = sizeRoomOf(limits) * STEPS_PER_UNIT;
-  meter.ignoresSteps = false;
   meter.depth = 0;
   meter.stepsMax = call?.stepsMax ?? Number.POSITIVE_INFINITY;
 }
 
 /** To be called when an evaluation is entered. A conversion that was ended by force has left its depth behind. */
-export function resetMeter(isInstrumented: boolean, level: number): void {
-  meter.level = level;
-  meter.countsSizes = level >= SIZES_LEVEL;
+export function resetMeter(isInstrumented: boolean): void {
   meter.isInstrumented = isInstrumented;
-  if (meter.call === undefined) begin(undefined, RELEASED_CALL_LIMITS);
+  if (meter.call === undefined) begin(undefined, LIMITS_OUTSIDE_CALLS);
 }
 
-/** Whether the running evaluation gets one result where versions of Node differ (docs/adr/node-versions.md). */
-export function isAlikeOnAllNodes(): boolean {
-  return meter.level >= ALIKE_LEVEL;
-}
-
-/** Throws for a limit. Unless the limits are catchable, every later step of the call throws again. */
+/** Throws for a limit. In a call, every later step throws again. */
 export function exceed(limit: Limit): never {
-  const failure = noteLimit(limit);
-  throw meter.limits.isCatchable ? new RangeError(OVERFLOW) : failure;
+  throw noteLimit(limit) ?? new RangeError(OVERFLOW);
 }
 
 function noteLimit(limit: Limit, overflow?: Error): Error | undefined {
@@ -200,7 +183,7 @@ export function noteThrown(error: unknown): void {
   if (error instanceof RangeError && error.message === OVERFLOW) {
     meter.hasOverflowed = true;
     noteLimit("depthMax", error);
-  } else if (error instanceof TypeError) restoreMessage(error, meter.countsSizes);
+  } else if (error instanceof TypeError) restoreMessage(error);
 }
 
 /** Counts work outside the service's own code. Throws at the limit, and does nothing outside a counted call. */
@@ -211,9 +194,9 @@ export function countSteps(steps: number): void {
   if (meter.steps > meter.stepsMax) exceed("workMax");
 }
 
-/** As {@link countSteps}, for steps that grow with the size of a value. Does nothing below feature level 8. */
+/** As {@link countSteps}, for steps that grow with the size of a value. */
 export function countSizeSteps(steps: number): void {
-  if (!meter.countsSizes || meter.call === undefined) return;
+  if (meter.call === undefined) return;
   if (steps > 0) meter.sizeSteps += Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER));
   countSteps(0);
 }

@@ -15,10 +15,7 @@ const PROBED_ARGUMENTS = 850_000;
 let isWide: boolean | undefined;
 let canBeWide: boolean | undefined;
 
-/**
- * Gives V8 a stack with room for the counted depth, and returns whether V8 has that stack. Node's option would
- * also apply below feature level 7, where a replay must overflow the stack as the first execution did.
- */
+/** Gives V8 a stack with room for the counted depth, and returns whether V8 has that stack. */
 export function widenStack(): boolean {
   isWide ??= hasRoom() || (isMainThread && setStackSize());
   return isWide;

@@ -1,20 +1,19 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { HostLog } from "@destiny/system/host-log";
-import { type EpochTerms, parametersOf } from "../../program/epoch-terms.ts";
+import type { EpochTerms } from "../../program/epoch-terms.ts";
 import { describeService, isSameService } from "../../program/program.ts";
 import type { LoadedCopy } from "./program-copy.ts";
 
 /** The code of a replica's program, to compare with the digest that an epoch names. */
 export interface ProgramCode {
-  /** The digest of feature level 4; undefined if the program has no file. */
+  /** The digest of the sources without packages, which a stored epoch may name; undefined if the program has no file. */
   readonly sourceDigest?: string | undefined;
   /** The digest of the program's version file, or why there is none. */
   loadedDigest(): string | Error;
-  /** The digest of feature levels 5 and 6, or why there is none. */
-  readonly releasedDigest?: (() => string | Error) | undefined;
+  /** The digest of the modules, which a stored epoch may name, or why there is none. */
+  readonly modulesDigest?: (() => string | Error) | undefined;
   /** The earlier version with this digest, if the program was edited in place and contains that version. */
   readonly contained?:
     | ((digest: string, service: ServiceId | null) => ServiceVersion | undefined)
@@ -31,12 +30,6 @@ export interface ProgramCode {
   readonly keep?: ((approved: string | null, service: ServiceId | null) => void) | undefined;
   /** Removes a copy that was saved without a digest. May throw. */
   readonly forget?: (() => void) | undefined;
-}
-
-/** The digest of a program's modules, as a change of this epoch would name them. */
-export function loadedDigestAt(code: ProgramCode, epoch: EpochTerms | undefined): string | Error {
-  const isReleased = epoch !== undefined && !rulesOf(parametersOf(epoch)).versionFiles;
-  return (isReleased ? code.releasedDigest?.() : undefined) ?? code.loadedDigest();
 }
 
 /** Decides which code may run an epoch (docs/adr/code.md). */
@@ -90,12 +83,10 @@ export class ApprovedCode {
     if (isInForce && (mayDiffer || this.#copyFor(epoch) !== undefined)) return null;
     if (this.#has(approved) || this.#code.contained?.(approved, service)) return null;
 
-    const own = rulesOf(parametersOf(epoch)).loadedDigests
-      ? loadedDigestAt(this.#code, epoch)
-      : this.#code.sourceDigest;
+    const own = this.#code.loadedDigest();
     return (
       `the administrators approved ${describeService(service)} as the program with the digest ${approved}, ` +
-      `and this program has ${own instanceof Error ? `none, because ${own.message}` : (own ?? "none")}: ` +
+      `and this program has ${own instanceof Error ? `none, because ${own.message}` : own}: ` +
       "start the replica with the approved program"
     );
   }
@@ -120,7 +111,7 @@ export class ApprovedCode {
    */
   #openUnbound(epoch: EpochTerms): ServiceVersion | undefined {
     const { service } = epoch;
-    if (!(service && rulesOf(parametersOf(epoch)).loadedDigests)) return undefined;
+    if (service === undefined) return undefined;
     if (isSameService(service, this.#newest)) {
       this.#keep(null, service);
       return undefined;
@@ -152,7 +143,7 @@ export class ApprovedCode {
   #has(digest: string): boolean {
     const code = this.#code;
     return (
-      digest === code.sourceDigest || digest === code.loadedDigest() || digest === code.releasedDigest?.()
+      digest === code.sourceDigest || digest === code.loadedDigest() || digest === code.modulesDigest?.()
     );
   }
 

@@ -8,11 +8,11 @@ import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { HostLog } from "@destiny/system/host-log";
+import { sourceOf } from "../../placement/module-sources.ts";
 import { type EpochTerms, parametersOf } from "../../program/epoch-terms.ts";
 import { describeService, isSameService } from "../../program/program.ts";
 import { hasDigest } from "../../program/version-file/version-digest.ts";
 import { decodeVersion, encodeVersion, type VersionFile } from "../../program/version-file/version-file.ts";
-import { sourceOf } from "../../rule-sets/placement.ts";
 import { decodePrepared, encodePrepared, type NamedCode, PREPARED_NAME } from "./prepared-versions.ts";
 
 /** The largest version file that replicas keep and serve: 64 MiB. */

@@ -8,6 +8,7 @@ import { importCopy } from "../../loading/import-copy.ts";
 import { definitionsIn } from "../../loading/load-service.ts";
 import { LOAD_MILLIS_MAX, type ProgramModule } from "../../loading/program-trace.ts";
 import { tolerateTakenPorts } from "../../loading/taken-ports.ts";
+import { noteModules } from "../../placement/module-sources.ts";
 import { isSameService, type Program, versionsOf } from "../../program/program.ts";
 import { digestOfModules } from "../../program/version-file/modules-digest.ts";
 import { programsIn } from "../../program/version-file/succession.ts";
@@ -18,7 +19,6 @@ import {
   isVersionFile,
   VERSION_ROOT,
 } from "../../program/version-file/version-file.ts";
-import { noteModules } from "../../rule-sets/placement.ts";
 
 const FILE_NAME = "approved-program.json";
 const FORMAT = 1;
@@ -92,7 +92,7 @@ export async function loadCopy(directory: string, given: GivenProgram): Promise<
     // The copy of a program whose top level cannot run twice could end this process.
     if (approved === null) given.checkRunsAgain();
     const modules = modulesIn(stored);
-    // Beside sources, the approved digest may be of feature level 4, which the modules cannot confirm.
+    // Beside sources, the approved digest may be a `sourceDigest`, which the modules cannot confirm.
     if (approved !== null && isVersionFile(given.file) && !hasDigest(modules, approved))
       throw new Error("its modules do not have the approved digest");
     return { approved, program: await serviceOf(modules, given) };
@@ -113,7 +113,7 @@ async function serviceOf(modules: readonly ProgramModule[], given: GivenProgram)
     const found =
       definitionsIn(await importCopy(modules, given.file, served))[0] ?? definitionsIn(await served)[0];
     if (found === undefined) throw new Error("the program gives no result of defineService");
-    await noteModules(found, () => modules);
+    noteModules(found, () => modules);
     return found;
   } finally {
     restorePorts();

@@ -5,6 +5,12 @@ import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/vers
 import { withoutComments } from "../../instrumentation/syntax.ts";
 import { type ProgramModule, traceProgram } from "../../loading/program-trace.ts";
 import { sourceDigestOf } from "../../loading/source-digest.ts";
+import {
+  ChangedFileError,
+  type ModuleSource,
+  noteModules,
+  withModules,
+} from "../../placement/module-sources.ts";
 import { isInstance, isSameService, type Program, STORE_PROGRAM, versionsOf } from "../../program/program.ts";
 import { hasBuiltVersions } from "../../program/version-file/built-versions.ts";
 import { digestOfModules } from "../../program/version-file/modules-digest.ts";
@@ -12,8 +18,6 @@ import { programsIn } from "../../program/version-file/succession.ts";
 import { findByDigest, versionDigestOf } from "../../program/version-file/version-digest.ts";
 import { isVersionFile, VERSION_ROOT } from "../../program/version-file/version-file.ts";
 import { translated } from "../../realm/translations.ts";
-import type { ModuleSource } from "../../rule-sets/current/hosting.ts";
-import { ChangedFileError, noteModules, withModules } from "../../rule-sets/placement.ts";
 import type { ProgramCode } from "./approved-code.ts";
 import { dropUnboundCopy, loadCopy, saveCopy } from "./program-copy.ts";
 import { readProgram } from "./read-program.ts";
@@ -111,15 +115,15 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
   const { file, program, directory, mayDiffer } = loaded;
   const sourceDigest = sourceDigestIfReadable(file);
   const { traced, listed, modules, checkRunsAgain } = tracesOf(file);
-  if (program !== STORE_PROGRAM) await noteModules(program, modules);
+  if (program !== STORE_PROGRAM) noteModules(program, modules);
   // A trace costs a process, and a program with one version needs it only if an epoch names a digest.
   if (versionsOf(program).length > 1) traced();
   const loadedDigest = (): string | Error => digestIn(traced());
-  let released: string | Error | undefined;
-  const releasedDigest = (): string | Error => {
+  let ofModules: string | Error | undefined;
+  const modulesDigest = (): string | Error => {
     const trace = traced();
-    released ??= trace instanceof Error ? trace : digestOfModules(trace.modules);
-    return released;
+    ofModules ??= trace instanceof Error ? trace : digestOfModules(trace.modules);
+    return ofModules;
   };
   const earlier = (digest: string | null): readonly ProgramModule[] | undefined => {
     const trace = traced();
@@ -127,11 +131,11 @@ export async function inspectProgram(loaded: LoadedProgram): Promise<ProgramCode
     return findByDigest(programsIn(trace.modules).slice(1), digest);
   };
   const has = (digest: string): boolean =>
-    [sourceDigest, loadedDigest(), releasedDigest()].includes(digest) || earlier(digest) !== undefined;
+    [sourceDigest, loadedDigest(), modulesDigest()].includes(digest) || earlier(digest) !== undefined;
   return {
     sourceDigest,
     loadedDigest,
-    releasedDigest,
+    modulesDigest,
     mayDiffer,
     contained: (digest, service) => versionFrom(earlier(digest), program, service),
     listedDigest: () => digestIn(listed()),

@@ -5,9 +5,10 @@ import { useEnvironment } from "../../loading/first-environment.ts";
 import { importServices } from "../../loading/load-service.ts";
 import { loadTypeScript } from "../../loading/load-typescript.ts";
 import type { ProgramModule } from "../../loading/program-trace.ts";
+import { noteModules } from "../../placement/module-sources.ts";
+import { loadInRealm } from "../../placement/placement.ts";
 import type { EpochTerms } from "../../program/epoch-terms.ts";
 import type { Program } from "../../program/program.ts";
-import { loadInRealm, noteModules } from "../../rule-sets/placement.ts";
 import type { SavedCode } from "./edits-file.ts";
 
 /** One state of a service's files, as a replica has loaded it. */
@@ -34,10 +35,10 @@ export async function loadCode(code: SavedCode, options: CodeOptions): Promise<E
   const { digest, allModules } = code;
   const source = allModules && (() => allModules);
   const environment = { ...process.env };
-  const program = source && (await loadInRealm(source, options.epoch));
+  const program = source && loadInRealm(source, options.epoch);
   useEnvironment(environment);
   const loaded = program ? { program } : await loadInProcess(code, options);
-  if (source) await noteModules(loaded.program, source);
+  if (source) noteModules(loaded.program, source);
   return { digest, ...loaded };
 }
 

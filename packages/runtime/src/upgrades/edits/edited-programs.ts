@@ -4,13 +4,13 @@ import type { ServiceId } from "@destiny/core/service/interface/service";
 import type { Converters } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { describeError } from "../../determinism/output/error-description.ts";
-import { useFeatureLevel } from "../../execution/guard-process.ts";
+import { useCommonSettings } from "../../execution/guard-process.ts";
 import { flawOfPlace } from "../../execution/placed-service.ts";
 import { useEnvironment } from "../../loading/first-environment.ts";
-import { type EpochTerms, parametersOf } from "../../program/epoch-terms.ts";
+import { placeOf } from "../../placement/placement.ts";
+import type { EpochTerms } from "../../program/epoch-terms.ts";
 import type { Program } from "../../program/program.ts";
 import { withEarlier } from "../../realm/realm-program.ts";
-import { placeOf } from "../../rule-sets/placement.ts";
 import { type EditedCode, loadCode } from "./edited-code.ts";
 import { readEdits } from "./edits-file.ts";
 import { ServiceEdit } from "./service-edit.ts";
@@ -48,7 +48,7 @@ export class EditedPrograms {
   async load(epoch: EpochTerms): Promise<string | undefined> {
     const { program: file, codes } = readEdits(this.#path);
     const isLate = this.#programs.size > 0;
-    if (!isLate) useFeatureLevel(parametersOf(epoch));
+    if (!isLate) useCommonSettings();
     for (const code of codes) {
       const { named, digest } = code;
       const known = [...this.#programs.values()].find((each) => each.digest === digest);
@@ -83,7 +83,7 @@ export class EditedPrograms {
 
   /** The edit that leads from one epoch to the next. Throws if there can be none. */
   between(epoch: EpochTerms, next: Pick<EpochTerms, "programDigest">): ServiceEdit {
-    const flaw = flawOfPlace(this.programOf(next), epoch);
+    const flaw = flawOfPlace(this.programOf(next));
     if (flaw !== null) throw new ConfigurationError(flaw);
     const environment = { ...process.env };
     const running = unused(this.programOf(epoch), epoch);
@@ -114,7 +114,7 @@ function unused(
   program: ServiceVersion,
   epoch: EpochTerms,
 ): { version: ServiceVersion; converters?: Converters } {
-  const placed = placeOf(program, parametersOf(epoch));
+  const placed = placeOf(program, epoch.parameters);
   if (typeof placed !== "object") return { version: program };
   const later = lineOf(program)
     .reverse()

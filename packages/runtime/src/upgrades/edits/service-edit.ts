@@ -8,16 +8,15 @@ import type { Json } from "@destiny/core/service/values/canonical-json";
 import { rulesIn, type StoredForm } from "@destiny/core/service/versions/conversion";
 import { type Converters, type Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
+import { CallUpgrade } from "../../conversions/call-upgrade.ts";
+import { DataCheck } from "../../conversions/data-check.ts";
+import type { PreparedCode } from "../../conversions/preparer.ts";
+import { warningsOfSealed } from "../../conversions/sealed-changes.ts";
 import { runConversion, tryConversion } from "../../determinism/guard/guarded-conversion.ts";
 import { runGuarded } from "../../determinism/guard/guarded-invocation.ts";
 import { allowing } from "../../determinism/guard/resource-guard.ts";
 import { type EpochTerms, parametersOf } from "../../program/epoch-terms.ts";
 import { isSameService } from "../../program/program.ts";
-import type { CallUpgrade } from "../../rule-sets/conversions/call-upgrade.ts";
-import { DataCheck } from "../../rule-sets/conversions/data-check.ts";
-import type { PreparedCode } from "../../rule-sets/conversions/preparer.ts";
-import { warningsOfSealed } from "../../rule-sets/conversions/sealed-changes.ts";
-import { callUpgradeOf } from "../../rule-sets/placement.ts";
 
 /** Begins a replica's reason for not being ready, if waiting would not help. */
 export const EDIT_REFUSED = "the edit does not fit the data: ";
@@ -32,7 +31,6 @@ export class ServiceEdit {
   readonly #isUpgrade: boolean;
   /** What the author should know about the data. */
   readonly notes: string[] = [];
-  readonly #epoch: EpochTerms;
   readonly #running: ServiceVersion;
   readonly #edited: ServiceVersion;
   readonly #converters: Converters | undefined;
@@ -43,7 +41,6 @@ export class ServiceEdit {
     const running = present(lineOf(program).find(isInForce), "the version in force");
     checkFollows(running, edited);
     createState(edited, epoch, { continues: true });
-    this.#epoch = epoch;
     this.#running = running;
     this.#edited = edited;
     this.#converters = converters;
@@ -77,7 +74,7 @@ export class ServiceEdit {
   }
 
   #calls(scheduled: PendingCommands | undefined): CallUpgrade {
-    return callUpgradeOf(this.#line, this.#epoch, this.#isUpgrade ? scheduled : undefined);
+    return new CallUpgrade(this.#line, this.#isUpgrade ? scheduled : undefined);
   }
 
   #convert(data: Convertible, run: typeof runConversion): string | null {

@@ -1,6 +1,5 @@
 // `node:assert` with fixed messages. Node's quote the source file, and differ between its versions.
-import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
-import { isStandard } from "../patterns/last-match.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
 import { test } from "../patterns/regexp-methods.ts";
 import { textOf } from "./conversions.ts";
 import { isDeepEqual, isLooselyEqual } from "./deep-equal.ts";
@@ -27,10 +26,7 @@ function fail(details: Members): never {
 }
 
 function matches(pattern: RegExp, text: string): boolean {
-  const isCounted =
-    (isStandard() || (meter.countsSizes && meter.call !== undefined)) &&
-    pattern.test === RegExp.prototype.test;
-  return isCounted ? test(pattern, text) : pattern.test(text);
+  return pattern.test === RegExp.prototype.test ? test(pattern, text) : pattern.test(text);
 }
 
 function assertions(isStrict: boolean): object {

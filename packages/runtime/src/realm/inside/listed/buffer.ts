@@ -1,7 +1,7 @@
 // A `Buffer` of the realm. Each has memory of its own, which begins as zeros.
 import nodeModule, { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
-import { countSizeSteps, countSteps, isAlikeOnAllNodes, meter } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
 import { withOneNaN } from "../prices/one-nan.ts";
 import { converted, textOf } from "./conversions.ts";
 import {
@@ -55,7 +55,7 @@ function from(value: unknown, second?: unknown, length?: number): Bytes {
   if (typeof items?.length !== "number") throw new TypeError("Buffer.from() needs a text, a list or bytes");
   if (!ArrayBuffer.isView(items)) countItems(items);
   const bytes = alloc(Object(items).length);
-  if (meter.countsSizes && !ArrayBuffer.isView(items)) {
+  if (!ArrayBuffer.isView(items)) {
     const { length: count } = bytes;
     for (let at = 0; at < count; at += 1) bytes[at] = converted(items[at]);
   } else bytes.set(Object(items));
@@ -112,7 +112,7 @@ function withBytesForText(args: readonly unknown[]): readonly unknown[] {
 /** A short pattern is counted by where it is found, so that a loop over a text's lines counts each byte once. */
 function search(bytes: Bytes, name: string, given: readonly unknown[]): number {
   const pattern = sizeOf(forNode(given[0])) || 1;
-  const args = isAlikeOnAllNodes() ? withBytesForText(given) : given;
+  const args = withBytesForText(given);
   if (pattern > SHORT_PATTERN || name !== "indexOf")
     return forward(bytes, name, args, bytes.length * pattern) as number;
   const at = forward(bytes, name, args, 0) as number;
@@ -125,7 +125,7 @@ function search(bytes: Bytes, name: string, given: readonly unknown[]): number {
 /** Versions of Node differ in a search with an encoding, and some end the process. So Node gets only bytes. */
 function searchEncoded(bytes: Bytes, name: string, args: readonly unknown[]): number {
   const [value, offset, encoding] = typeof args[1] === "string" ? [args[0], undefined, args[1]] : args;
-  if (!isAlikeOnAllNodes() || args.length < 2) return search(bytes, name, args);
+  if (args.length < 2) return search(bytes, name, args);
   if (encoding === undefined || typeof value === "number") return search(bytes, name, [value, offset]);
   const pattern = typeof value === "string" ? callMethod(NodeBuffer, "from", [value, encoding], 0.5) : value;
   let at = search(bytes, name, [pattern, offset]);

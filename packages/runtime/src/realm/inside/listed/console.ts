@@ -36,7 +36,7 @@ export function consoleObject(printer: Console, outer: Global): Members {
       (...given: unknown[]) => {
         const before = meter.sizeSteps;
         const copies = given.map((each) => printableArgument(each, outer));
-        if (name === "table" && meter.countsSizes) countTable(copies, meter.sizeSteps - before);
+        if (name === "table") countTable(copies, meter.sizeSteps - before);
         // Node copies the options, and each character of a text would become a member.
         if (name === "dir") countSizeSteps(VALUE_STEPS * sizeOf(copies[1]));
         callNode(`console.${name}()`, LINE_STEPS, () => print(name, copies));
@@ -60,7 +60,6 @@ function countTable([data, columns]: unknown[], contentSteps: number): void {
 }
 
 function countText(text: string): string {
-  if (!meter.countsSizes) return text;
   countSizeSteps(PRINT_STEPS.character * text.length);
   for (let at = text.indexOf("\n"); at >= 0; at = text.indexOf("\n", at + 1))
     countSizeSteps(PRINT_STEPS.line);
@@ -70,7 +69,7 @@ function countText(text: string): string {
 function printableScalar(value: unknown): unknown {
   if (typeof value === "function") return "[Function]";
   if (typeof value === "symbol") countText(value.description ?? "");
-  return typeof value === "string" ? countText(value) : converted(meter.countsSizes ? printed(value) : value);
+  return typeof value === "string" ? countText(value) : converted(printed(value));
 }
 
 /** The text may be V8's, so its length must not count. */
@@ -81,8 +80,7 @@ function printableError(error: Error): string {
 
 /** A short text may have a message of V8, so its length must not count. */
 function printableArgument(value: unknown, outer: Global): unknown {
-  if (!meter.countsSizes || typeof value !== "string" || value.length > V8_MESSAGE_MAX)
-    return printable(value, 0, outer);
+  if (typeof value !== "string" || value.length > V8_MESSAGE_MAX) return printable(value, 0, outer);
   countSizeSteps(V8_MESSAGE_MAX + PRINT_STEPS.line * value.split("\n").length);
   return value;
 }
@@ -100,7 +98,7 @@ function printable(value: unknown, depth: number, outer: Global): unknown {
 function printableObject(value: object, copyOf: (each: unknown) => unknown, outer: Global): unknown {
   if (typeof Object(value).toJSON === "function") return copyOf(Object(value).toJSON());
   if (Array.isArray(value)) return outer.Array.from(value, copyOf);
-  if (meter.countsSizes && (value instanceof Set || value instanceof Map)) chargeKeys(value.keys());
+  if (value instanceof Set || value instanceof Map) chargeKeys(value.keys());
   if (value instanceof Set) return new outer.Set(Array.from(value, copyOf));
   if (value instanceof Map)
     return new outer.Map(Array.from(value, ([key, each]) => [copyOf(key), copyOf(each)]));

@@ -1,10 +1,9 @@
 // The listed functions are not instrumented, so they count their own conversions of a service's values.
-import { meter } from "../../metering/meter.ts";
 import { numeric, printed } from "../prices/operators.ts";
 
 /** Counts the conversion of a value to a text or a number, and returns the value. */
 export function converted<Value>(value: Value): Value {
-  if (!meter.countsSizes || typeof value === "number") return value;
+  if (typeof value === "number") return value;
   return typeof value === "string" ? numeric(value) : printed(value);
 }
 

@@ -1,6 +1,6 @@
 // Node's comparison recurses without a limit, and its rules change between versions.
 import { types } from "node:util";
-import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/meter.ts";
 import { equality } from "../prices/operators.ts";
 import { lengthOf } from "../prices/sizes.ts";
 import { converted } from "./conversions.ts";
@@ -29,7 +29,7 @@ export function isDeepEqual(first: unknown, second: unknown, isStrict: boolean):
   const pairs: Pair[] = [[first, second]];
   const isEqual = ([one, other]: Pair): boolean => {
     countSteps(20 + (sizeOf(one) >> 3));
-    if (typeof one === "bigint" && meter.countsSizes) equality(one, other);
+    if (typeof one === "bigint") equality(one, other);
     if (!(isObject(one) && isObject(other))) return isObject(one) === isObject(other) && isSame(one, other);
     countSizeSteps(3 * KEPT_STEPS.object);
     const partners = compared.get(one) ?? new Set([one]);
@@ -46,7 +46,7 @@ export function isDeepEqual(first: unknown, second: unknown, isStrict: boolean):
 function addParts(one: object, other: object, pairs: Pair[]): boolean {
   countSteps(10 * sizeOf(one, other));
   // Each index becomes a text.
-  if (meter.countsSizes && Array.isArray(one)) countSizeSteps(80 * (lengthOf(one) + lengthOf(other)));
+  if (Array.isArray(one)) countSizeSteps(80 * (lengthOf(one) + lengthOf(other)));
   const keys = Object.keys(one);
   const otherKeys = Object.keys(other);
   countSteps(10 * (keys.length + otherKeys.length));

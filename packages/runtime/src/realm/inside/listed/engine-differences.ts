@@ -1,6 +1,5 @@
-// The members of the language that versions of V8 implement differently. From feature level 9, all follow the standard.
+// The members of the language that versions of V8 implement differently. In the realm, all follow the standard.
 import { types } from "node:util";
-import { isAlikeOnAllNodes } from "../../metering/meter.ts";
 import { replaceNative } from "../metering/generated-functions.ts";
 
 /** Runs before a built-in. It may throw, or convert the arguments in place. */
@@ -11,7 +10,7 @@ const { getTime } = Date.prototype;
 function prepare(owner: object, name: string, preparation: Preparation): void {
   replaceNative(owner, name, {
     apply(native, self, args) {
-      if (isAlikeOnAllNodes()) preparation(self, args);
+      preparation(self, args);
       return Reflect.apply(native, self, args);
     },
   });
@@ -47,14 +46,4 @@ export function alignEngine(): void {
   prepare(Array.prototype, "flatMap", (_, [callback]) => {
     if (typeof callback !== "function") throw new TypeError("flatMap mapper function is not callable");
   });
-}
-
-/** Before version 24, Node has these symbols only in the process, and with other descriptions. */
-export function addDisposalSymbols(outer: typeof globalThis): void {
-  for (const name of ["dispose", "asyncDispose"].filter((each) => !(each in Symbol))) {
-    const standard = Symbol(`Symbol.${name}`);
-    Object.defineProperty(Symbol, name, {
-      get: () => (isAlikeOnAllNodes() ? standard : Reflect.get(outer.Symbol, name)),
-    });
-  }
 }

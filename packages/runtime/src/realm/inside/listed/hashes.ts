@@ -1,6 +1,6 @@
 // The part of `node:crypto` that needs no key pair. The algorithms are listed, because each build of Node has others.
 import nodeCrypto from "node:crypto";
-import { countSizeSteps, isAlikeOnAllNodes } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/meter.ts";
 import { fromNode } from "./buffer.ts";
 import { textOf } from "./conversions.ts";
 import {
@@ -28,7 +28,7 @@ const SCRYPT_BLOCK_STEPS = 40;
 export function listedHash(name: unknown): string {
   if (typeof name !== "string" || !HASH.test(name)) refuseUnlisted(`the hash function ${textOf(name)}`);
   // Versions of OpenSSL know different aliases.
-  return isAlikeOnAllNodes() && name.slice(0, 4).toUpperCase() === "RSA-" ? name.slice(4) : name;
+  return name.slice(0, 4).toUpperCase() === "RSA-" ? name.slice(4) : name;
 }
 
 /** An object with only these methods of an object of Node. */

@@ -3,7 +3,7 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
 import { HIDDEN_CAUSES } from "../../../determinism/output/hidden-stacks.ts";
-import { countSizeSteps, countSteps, isAlikeOnAllNodes, meter, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
 import { STEPS } from "../prices/sizes.ts";
 
 const CALL_STEPS = 30;
@@ -36,9 +36,9 @@ export function callNode<Result>(name: string, steps: number, call: () => Result
   }
 }
 
-/** From feature level 9, refuses on all versions of Node what only some of them accept. */
+/** Refuses on all versions of Node what only some of them accept. */
 export function refuseAlike(isDisputed: boolean, cause: string): void {
-  if (isDisputed && isAlikeOnAllNodes()) throw new TypeError(cause);
+  if (isDisputed) throw new TypeError(cause);
 }
 
 /** An argument as Node gets it: a primitive value, or a view of the same bytes. Node checks its type. */
@@ -55,7 +55,7 @@ export function forNode(value: unknown): never {
  * find that character invalid. For all, the bytes of its UTF-8 are invalid.
  */
 export function forDecoder(text: unknown, encoding: unknown): unknown {
-  if (typeof text !== "string" || typeof encoding !== "string" || !isAlikeOnAllNodes()) return text;
+  if (typeof text !== "string" || typeof encoding !== "string") return text;
   const hasAlphabet =
     encoding.length <= ENCODING_LENGTH_MAX && BYTES_AS_TEXT.includes(encoding.toLowerCase());
   if (!hasAlphabet || NodeBuffer.byteLength(text) === text.length) return text;
@@ -85,7 +85,6 @@ export function sizeOf(...values: unknown[]): number {
 
 /** Counts each argument, and the bytes by which the UTF-8 of a text exceeds its length. */
 export function countPassed(args: readonly unknown[], stepsPerByte: number): void {
-  if (!meter.countsSizes) return;
   for (const each of args) {
     const length = typeof each === "string" ? each.length : 0;
     const excess = length === 0 ? 0 : NodeBuffer.byteLength(each as string) - length;

@@ -2,7 +2,7 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import nodeCrypto, { type KeyObject as NodeKey } from "node:crypto";
 import { HIDDEN_CAUSES } from "../../../determinism/output/hidden-stacks.ts";
-import { countSizeSteps, countSteps, isAlikeOnAllNodes, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
 import { fromNode } from "./buffer.ts";
 import { callCrypto, listedHash } from "./hashes.ts";
 import {
@@ -109,7 +109,7 @@ function parseKey(name: keyof typeof LISTED_KEYS, source: unknown, given: unknow
 
 /** Only some versions of Node check the private part of a JWK of which the public key is wanted. */
 function jwkOf(source: unknown, name: keyof typeof LISTED_KEYS): object {
-  const numbers = name === "createPublicKey" && isAlikeOnAllNodes() ? "x y n e" : "x y n e d";
+  const numbers = name === "createPublicKey" ? "x y n e" : "x y n e d";
   const key: Members = optionsForNode(source, `kty crv ${numbers}`);
   for (const member in key)
     if (member !== "kty" && member !== "crv") key[member] = forDecoder(key[member], "base64url");
@@ -118,7 +118,7 @@ function jwkOf(source: unknown, name: keyof typeof LISTED_KEYS): object {
 
 /** Only some versions of Node read a private key for Ed25519 that has another form than the one that they export. */
 function isDisputed({ asymmetricKeyType }: NodeKey, given: object, options: Members): boolean {
-  if (!isAlikeOnAllNodes() || asymmetricKeyType !== "ed25519") return false;
+  if (asymmetricKeyType !== "ed25519") return false;
   const key = nodeCrypto.createPrivateKey({ ...options, key: given } as never);
   const decoded = (text: unknown): Buffer => NodeBuffer.from(String(text), "base64");
   if (options["format"] === "jwk")

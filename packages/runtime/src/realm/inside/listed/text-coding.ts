@@ -1,6 +1,6 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import { TextDecoder as NodeDecoder, TextEncoder as NodeEncoder } from "node:util";
-import { countSizeSteps, isAlikeOnAllNodes } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/meter.ts";
 import { textOf } from "./conversions.ts";
 import { callMethod, callNode, forNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { refuseUnlisted } from "./unlisted.ts";
@@ -26,8 +26,6 @@ export class TextDecoder {
   readonly fatal: boolean;
   readonly ignoreBOM: boolean;
   readonly #decoder: NodeDecoder;
-  /** Some versions of Node also drop a byte order mark that is not the first character of a stream. */
-  readonly #dropsMarkItself: boolean;
   #isAtStart = true;
 
   constructor(label: unknown = "utf-8", options?: { fatal?: unknown; ignoreBOM?: unknown }) {
@@ -35,8 +33,8 @@ export class TextDecoder {
     if (!/^utf-?8$|^utf-16(le)?$/i.test(name)) refuseUnlisted(`TextDecoder for ${name}`);
     const flags = { fatal: Boolean(options?.fatal), ignoreBOM: Boolean(options?.ignoreBOM) };
     countSizeSteps(KEPT_STEPS.nativeObject / 3);
-    this.#dropsMarkItself = isAlikeOnAllNodes() && !flags.ignoreBOM;
-    const passed = { ...flags, ignoreBOM: flags.ignoreBOM || this.#dropsMarkItself };
+    // Some versions of Node also drop a byte order mark that is not the first character of a stream.
+    const passed = { ...flags, ignoreBOM: true };
     this.#decoder = callNode("TextDecoder", 200, () => new NodeDecoder(name, passed));
     this.encoding = this.#decoder.encoding;
     this.fatal = flags.fatal;
@@ -51,6 +49,6 @@ export class TextDecoder {
     this.#isAtStart = true;
     const text = callNode("decode()", sizeOf(bytes), () => this.#decoder.decode(bytes, { stream }));
     this.#isAtStart = !stream || (wasAtStart && text === "");
-    return this.#dropsMarkItself && wasAtStart && text.startsWith("\ufeff") ? text.slice(1) : text;
+    return !this.ignoreBOM && wasAtStart && text.startsWith("\ufeff") ? text.slice(1) : text;
   }
 }

@@ -1,8 +1,7 @@
-// Chooses the parser of a URL. From feature level 9, Node's gets only the plain URLs, on which all its versions agree.
+// Chooses the parser of a URL. Node's gets only the plain URLs, on which all its versions agree.
 // The library parses all others, and takes much longer.
 import { Buffer } from "node:buffer";
 import nodeUrl from "node:url";
-import { isAlikeOnAllNodes } from "../../metering/meter.ts";
 import { isPlainHost, isPlainPart, isPlainUrl } from "../../plain-urls.ts";
 import { readUrlLibrary, type UrlLibrary } from "../../url-library.ts";
 import { chargeOwn } from "../prices/own-sizes.ts";
@@ -14,7 +13,7 @@ const LIBRARY_STEPS = { call: 2_500, character: 80, internationalCharacter: 200 
 
 const library = readUrlLibrary();
 
-/** Counts the library's work on these texts as that of an own function, because level 8 lacks it. Returns the library. */
+/** Counts the library's work on these texts as that of an own function. Returns the library. */
 export function libraryFor(...texts: (string | undefined)[]): UrlLibrary {
   const text = texts.join("");
   const international = Buffer.byteLength(text) - text.length;
@@ -41,7 +40,7 @@ export const isOfLibrary = (url: nodeUrl.URL): boolean => !(url instanceof nodeU
 
 /** Counts what the library adds to the parsing, and returns the function that parses. */
 export function parsing(text: string, base?: string): () => nodeUrl.URL {
-  if (!isAlikeOnAllNodes() || isPlainUrl(text, base)) return () => new nodeUrl.URL(text, base);
+  if (isPlainUrl(text, base)) return () => new nodeUrl.URL(text, base);
   const { URL } = libraryFor(text, base);
   return () => withNodeErrors(() => new URL(text, base));
 }
@@ -53,7 +52,7 @@ export function setting(url: nodeUrl.URL, part: string, text: string): () => nod
     return target;
   };
   const staysPlain = () => ["pathname", "search", "hash"].includes(part) && isPlainPart(text);
-  if (!isOfLibrary(url) && (!isAlikeOnAllNodes() || staysPlain())) return () => set(url);
+  if (!isOfLibrary(url) && staysPlain()) return () => set(url);
   const { URL } = libraryFor(url.href, text);
   return () => withNodeErrors(() => set(isOfLibrary(url) ? url : new URL(url.href)));
 }
@@ -78,7 +77,7 @@ const CONVERSIONS: Record<Conversion, (own: UrlLibrary, text: string) => string>
 
 /** As {@link parsing}, for a function of `node:url`. */
 export function converting(name: Conversion, text: string): () => string {
-  if (!isAlikeOnAllNodes() || isPlainHost(text)) return () => nodeUrl[name](text);
+  if (isPlainHost(text)) return () => nodeUrl[name](text);
   const own = libraryFor(text);
   return () => CONVERSIONS[name](own, text);
 }

@@ -1,5 +1,5 @@
 import nodeUrl from "node:url";
-import { countSizeSteps, countSteps, meter, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
 import { chargeOwn } from "../prices/own-sizes.ts";
 import { converted, textOf } from "./conversions.ts";
 import { callNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
@@ -26,7 +26,6 @@ function stepsToParse(texts: readonly string[]): number {
 
 /** Counts the parsing of parameters. Node throws and catches an error for each name or value with a wrong escape. */
 function countQuery(text: string): void {
-  if (!meter.countsSizes) return;
   countSizeSteps(KEPT_STEPS.object + 2 * STEPS_PER_CHARACTER * text.length);
   try {
     // The bundler drops this call unless its result is used.
@@ -103,7 +102,7 @@ class URLSearchParams {
 
   /** Some versions of Node move all later parameters for each one that they remove. */
   #countRemoval(name: string): void {
-    if (meter.countsSizes) countSizeSteps((this.#inner.getAll(name).length * this.#inner.size) / 16);
+    countSizeSteps((this.#inner.getAll(name).length * this.#inner.size) / 16);
   }
 
   get size(): number {
@@ -149,8 +148,7 @@ class URL {
     for (const name of PARTS.split(" ")) {
       Object.defineProperty(URL.prototype, name, {
         get(this: URL) {
-          if (name === "origin" && meter.countsSizes && this.#inner.protocol === "blob:")
-            countBlobOrigin(this.#inner);
+          if (name === "origin" && this.#inner.protocol === "blob:") countBlobOrigin(this.#inner);
           countSizeSteps(20);
           return this.#part(name);
         },

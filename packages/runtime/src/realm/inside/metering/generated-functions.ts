@@ -3,7 +3,7 @@ import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import { withoutInsertions } from "../../../instrumentation/insertions.ts";
 import { instrument } from "../../../instrumentation/instrument.ts";
 import { hasCommonSyntax } from "../../../instrumentation/syntax.ts";
-import { countSizeSteps, isAlikeOnAllNodes, meter } from "../../metering/meter.ts";
+import { countSizeSteps, meter } from "../../metering/meter.ts";
 import { charge } from "./counters.ts";
 
 const COMPILATION_STEPS = 5_000;
@@ -19,18 +19,14 @@ export function countedSource(source: unknown): unknown {
   if (typeof source !== "string") return source;
   charge(COMPILATION_STEPS + CHARACTER_STEPS * source.length);
   countSizeSteps(2 * COMPILATION_STEPS + 6 * CHARACTER_STEPS * source.length);
-  const { level } = meter;
-  const key = `${level} ${source}`;
-  if (isAlikeOnAllNodes() && kept.get(key) === undefined && !hasCommonSyntax(source))
-    throw new SyntaxError(INVALID_CODE);
-  const counted = kept.get(key) ?? instrument(source, { level });
-  if (source.length <= KEPT_LENGTH_MAX) kept.set(key, counted);
+  if (kept.get(source) === undefined && !hasCommonSyntax(source)) throw new SyntaxError(INVALID_CODE);
+  const counted = kept.get(source) ?? instrument(source);
+  if (source.length <= KEPT_LENGTH_MAX) kept.set(source, counted);
   return counted;
 }
 
 /** An older Node refuses newer syntax before the source is counted, so a newer Node must not count it either. */
 function generated(make: () => object, counted: (made: object) => object): object {
-  if (!isAlikeOnAllNodes()) return counted(make());
   let before = { steps: 0, sizeSteps: 0 };
   let made: object | undefined;
   try {

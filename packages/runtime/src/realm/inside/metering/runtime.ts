@@ -5,14 +5,12 @@ import { markObject } from "@destiny/core/service/values/inherited-members";
 import { RUNTIME } from "../../../instrumentation/insertions.ts";
 import { rewordMessage } from "../../engine-messages.ts";
 import { countingGuard } from "../../metering/budgets.ts";
-import { countSizeSteps, isAlikeOnAllNodes, meter, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, noteThrown } from "../../metering/meter.ts";
 import { OWN_GUARD } from "../prices/own-functions.ts";
 import { PRICES_RUNTIME } from "../prices/runtime.ts";
 import { STEPS } from "../prices/sizes.ts";
 import { enter, Frame, leave, levelsOf, step } from "./counters.ts";
 import { countedSource, instrumentGeneratedFunctions } from "./generated-functions.ts";
-import { findCostlyBuiltIns } from "./released/counted-built-ins.ts";
-import { RELEASED_RUNTIME } from "./released/runtime.ts";
 
 /** Making an error with its stack, and throwing it. */
 const THROW_STEPS = 500;
@@ -35,7 +33,6 @@ export const METERING_RUNTIME: object = {
   leave,
   levelsOf,
   ...PRICES_RUNTIME,
-  ...RELEASED_RUNTIME,
   mark: (value: unknown) => markObject(value),
   frame(steps: number, levels: number): Frame {
     countSizeSteps(FRAME_STEPS * levels);
@@ -45,9 +42,9 @@ export const METERING_RUNTIME: object = {
     given === Reflect.get(globalThis, "eval") ? countedSource(source) : source,
   caught(steps: number, error: unknown): void {
     noteThrown(error);
-    if (isAlikeOnAllNodes()) countSizeSteps(STEPS.character * rewordMessage(error));
+    countSizeSteps(STEPS.character * rewordMessage(error));
     step(THROW_STEPS + steps);
-    if (meter.countsSizes) countSizeSteps(errorSteps(error));
+    countSizeSteps(errorSteps(error));
   },
   link(value: unknown): unknown {
     isChainCut = value === null || value === undefined;
@@ -76,5 +73,4 @@ freezeClass(Frame);
 export function installMetering(): void {
   Reflect.set(Reflect, FUNCTION_GUARD, countingGuard({ ...functionGuard(), ...OWN_GUARD }));
   instrumentGeneratedFunctions();
-  findCostlyBuiltIns();
 }

@@ -1,6 +1,6 @@
 // Older versions of V8 make no regular expression from a source such as `(?i:a)`. The object then gets a source that
 // V8 accepts and that carries the real one.
-import { isStandard, replaceAccessor } from "./last-match.ts";
+import { replaceAccessor } from "./last-match.ts";
 
 const PREFIX = "(?!)destiny:";
 const LINE_ENDS: Readonly<Record<string, string>> = {
@@ -39,7 +39,7 @@ function escaped(source: string): string {
 /** The source that the service gave a regular expression. */
 export function sourceOf(regExp: RegExp): string {
   const carrier = getSource.call(regExp);
-  if (!isStandard() || !carrier.startsWith(PREFIX)) return carrier;
+  if (!carrier.startsWith(PREFIX)) return carrier;
   const source = decoded.get(carrier) ?? carrier.slice(PREFIX.length).replace(/..../g, unitOf);
   decoded.set(carrier, source);
   return source;

@@ -1,11 +1,9 @@
 // Keeps compiled patterns. A call pays for each of its patterns once, whether or not an earlier call has left it here.
 import { countSizeSteps, meter } from "../../metering/meter.ts";
 import { forgetCarriers, sourceOf } from "./carried-source.ts";
-import { isStandard, unseen } from "./last-match.ts";
-import type { Pattern } from "./pattern.ts";
-import { V8Pattern } from "./released/v8-pattern.ts";
+import { unseen } from "./last-match.ts";
+import { Pattern } from "./pattern.ts";
 import { lengthSteps, syntaxSteps } from "./source-price.ts";
-import { StandardPattern } from "./standard-pattern.ts";
 
 interface Entry {
   readonly pattern: Pattern;
@@ -34,7 +32,6 @@ const FLAGS = Array.from({ length: 256 }, (_, bits) =>
 /** By source and flags. */
 const kept = new Map<string, Map<string, Entry>>();
 let keptSteps = 0;
-let keptLevel = 0;
 let payer: unknown;
 let freeSteps = 0;
 
@@ -58,7 +55,7 @@ export function patternOf(regExp: RegExp): Pattern {
 
 /** Throws a SyntaxError for an invalid source or flags. `isConstructed` if they may come from a client. */
 export function compiled(source: string, flags: string, isConstructed: boolean): Pattern {
-  if (payer !== meter.call || keptLevel !== meter.level) beginCall();
+  if (payer !== meter.call) beginCall();
   countSizeSteps(LOOKUP_STEPS + source.length / 64 + flags.length);
   const entry = kept.get(source)?.get(flags);
   if (entry !== undefined && entry.paidBy === payer) return entry.pattern;
@@ -77,7 +74,7 @@ export function compiled(source: string, flags: string, isConstructed: boolean):
 }
 
 function add(source: string, flags: string, steps: number): Entry {
-  const pattern = unseen(() => new (isStandard() ? StandardPattern : V8Pattern)(source, flags));
+  const pattern = unseen(() => new Pattern(source, flags));
   const entry = { pattern, syntaxSteps: steps, paidBy: undefined };
   kept.set(source, (kept.get(source) ?? new Map()).set(flags, entry));
   keptSteps += lengthSteps(source) + steps;
@@ -87,8 +84,7 @@ function add(source: string, flags: string, steps: number): Entry {
 function beginCall(): void {
   payer = meter.call;
   freeSteps = FREE_STEPS;
-  if (keptSteps <= KEPT_STEPS_MAX && keptLevel === meter.level) return;
-  keptLevel = meter.level;
+  if (keptSteps <= KEPT_STEPS_MAX) return;
   kept.clear();
   forgetCarriers();
   keptSteps = 0;

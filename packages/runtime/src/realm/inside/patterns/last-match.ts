@@ -1,20 +1,14 @@
 // `RegExp.$1` and its like. They show only a service's matches, and not those with which Destiny does its own work.
 import { countSizeSteps, meter } from "../../metering/meter.ts";
-import { NAMES, unseenByV8, v8LastMatch } from "./released/v8-last-match.ts";
 
-/** From this feature level on, the standard decides what a pattern matches. Before it, V8 does. */
-const STANDARD_LEVEL = 9;
+/** The static members of `RegExp` that show the last match, without their aliases. A group's index is its number. */
+const STATIC_MEMBERS = ["$&", "$1", "$2", "$3", "$4", "$5", "$6", "$7", "$8", "$9", "$+", "$`", "$'"];
 const ALIASES = { lastMatch: "$&", lastParen: "$+", leftContext: "$`", rightContext: "$'" };
 const GETTER_STEPS = 50;
 const NO_MATCH = { text: "", index: 0, groups: [""] as readonly (string | undefined)[] };
 
 let last = NO_MATCH;
 let input = "";
-
-/** Whether the standard decides in the running evaluation. */
-export function isStandard(): boolean {
-  return meter.level >= STANDARD_LEVEL;
-}
 
 /** Copies the groups, because the service may change the result. */
 export function noteMatch(found: RegExpExecArray): void {
@@ -32,7 +26,7 @@ function partOf(name: string): string | undefined {
   const { text, index, groups } = last;
   if (name === "$`") return text.slice(0, index);
   if (name === "$'") return text.slice(index + (groups[0] as string).length);
-  return groups[name === "$+" ? Math.max(1, groups.length - 1) : NAMES.indexOf(name)] ?? "";
+  return groups[name === "$+" ? Math.max(1, groups.length - 1) : STATIC_MEMBERS.indexOf(name)] ?? "";
 }
 
 /** Puts a function in the place of a getter or setter. `apply` gets V8's function. */
@@ -46,15 +40,21 @@ export function replaceAccessor(
   Object.defineProperty(owner, key, { [kind]: new Proxy(native, { apply }) });
 }
 
-/** Makes the static members of `RegExp` show the matcher's matches too. To be called before they are frozen. */
+/**
+ * Makes the static members of `RegExp` show the matches of instrumented code. All other code searches in V8, and
+ * finds V8's members. To be called before they are frozen.
+ */
 export function installLastMatch(): void {
-  for (const [key, name] of [...NAMES.map((each) => [each, each] as const), ...Object.entries(ALIASES)])
+  for (const [key, name] of [
+    ...STATIC_MEMBERS.map((each) => [each, each] as const),
+    ...Object.entries(ALIASES),
+  ])
     replaceAccessor(RegExp, key, "get", (native) => {
       countSizeSteps(GETTER_STEPS);
-      return isStandard() ? partOf(name) : v8LastMatch(name, native);
+      return meter.isInstrumented ? partOf(name) : native();
     });
   for (const key of ["input", "$_"]) {
-    replaceAccessor(RegExp, key, "get", (native) => (isStandard() ? input : native()));
+    replaceAccessor(RegExp, key, "get", (native) => (meter.isInstrumented ? input : native()));
     replaceAccessor(RegExp, key, "set", (native, _, [value]) => {
       input = `${value}`;
       native(input);
@@ -64,7 +64,6 @@ export function installLastMatch(): void {
 
 /** Runs code whose matches leave no trace in the static members. */
 export function unseen<Result>(run: () => Result): Result {
-  if (!isStandard()) return unseenByV8(run);
   const before = { last, input };
   try {
     return run();

@@ -1,8 +1,10 @@
 // A backtracking matcher that counts its steps (ECMAScript, section 22.2.2).
 import { countSizeSteps } from "../../metering/meter.ts";
-import { ASCII, type CharacterSet, isOrdinary, type StringSet, splitsPair } from "./character-set.ts";
+import { ASCII, type CharacterSet, isOrdinary, splitsPair } from "./character-set.ts";
 import type { Instruction, Program } from "./program.ts";
 import type { Scan } from "./scan.ts";
+import type { StringSet } from "./string-set.ts";
+import { casesOf } from "./unicode.ts";
 
 /** A match, as its text and the start and end of each group, or -1. */
 export interface Spans {
@@ -20,6 +22,9 @@ const STACK_MAX = 2 ** 24;
 /** 32 MiB. */
 const VISITS_MAX = 2 ** 28;
 const FIRST_CAPACITY = 1_024;
+/** Comparing two characters under the flag `i`. */
+const CASE_STEPS = 6;
+
 /** Searches never overlap. Node 20 is slow to write to an `Int32Array` whose prototype is frozen. */
 const FIRST_STACK = new DataView(new ArrayBuffer(4 * FIRST_CAPACITY));
 
@@ -49,14 +54,14 @@ export class Matcher {
 
   /** The first match that begins at `last` or before. `starts` finds where one can begin, or is a table as in a set. */
   search(starts: Scan | Uint8Array, last: number): Spans | undefined {
-    const { names, sets } = this.#program;
+    const { names } = this.#program;
     const scan = "next" in starts ? starts : undefined;
     let found: Spans | undefined;
     for (let start = this.#from; start <= last && found === undefined; start += 1) {
       start = scan?.next(this.#text, start) ?? this.#skip(starts as Uint8Array, start, last);
       if (start < 0) break;
       this.#at = start;
-      if (!sets.beginsInPairs && this.#splitsCharacter(start)) continue;
+      if (this.#splitsCharacter(start)) continue;
       if (!this.#matches(this.#program.start)) continue;
       const offsets = this.#registers.slice(0, 2 * names.length);
       offsets[0] = start;
@@ -225,7 +230,7 @@ export class Matcher {
     if (this.#splitsCharacter(at)) return -1;
     const end = at + (this.#splitsCharacter(at + direction) ? 2 * direction : direction);
     const start = Math.min(at, end);
-    return set.hasOther(this.#text, start, this.#codeAt(start)) ? end : -1;
+    return set.hasOther(this.#codeAt(start)) ? end : -1;
   }
 
   #codeAt(at: number): number {
@@ -329,9 +334,9 @@ export class Matcher {
   #areSame(one: number, other: number, ignoresCase: boolean): boolean {
     this.#count(2);
     if (one === other || !ignoresCase) return one === other;
-    const { sets, isUnicode } = this.#program;
-    this.#count(sets.caseSteps);
-    return sets.areCases(one, other, isUnicode);
+    const cases = casesOf(this.#program.isUnicode);
+    this.#count(CASE_STEPS);
+    return cases.canonical(one) === cases.canonical(other);
   }
 
   #isAtBoundary({ kind, set, isNegated, isMultiline }: Instruction): boolean {

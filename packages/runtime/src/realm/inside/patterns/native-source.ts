@@ -2,7 +2,6 @@
 import type { AST } from "@eslint-community/regexpp";
 import { classOf } from "./code-points.ts";
 import { type Program, WORD } from "./program.ts";
-import type { StandardSet } from "./standard-sets.ts";
 
 /**
  * A source for a program that `NativeBound` has analysed. It has no names, lists the members of each class, and
@@ -22,7 +21,7 @@ export function nativeSourceOf(node: AST.Node, program: Program): string {
 }
 
 function classFor(element: AST.Element, program: Program): string {
-  return classOf((program.setOf(element, program.flags) as StandardSet).members, program.isUnicode);
+  return classOf(program.setOf(element, program.flags).members, program.isUnicode);
 }
 
 /** Under the flags `i` and `u`, a word may also have a long s or a Kelvin sign. */

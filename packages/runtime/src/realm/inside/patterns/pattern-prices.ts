@@ -1,10 +1,9 @@
 // The rules that count the built-ins which take a pattern (docs/adr/patterns.md).
-import { meter } from "../../metering/meter.ts";
 import { calling, reading } from "../prices/priced-functions.ts";
 import { characterItemSteps, chargeSize, fixed, STEPS } from "../prices/sizes.ts";
 import { installCarriedSource } from "./carried-source.ts";
 import { isRegExp, patternOf } from "./compiled-patterns.ts";
-import { installLastMatch, isStandard } from "./last-match.ts";
+import { installLastMatch } from "./last-match.ts";
 import {
   chargeConstruction,
   exec,
@@ -57,22 +56,7 @@ export function patternPrices(): [builtIn: unknown, rule: Rule][] {
       (builtIn, self, args) =>
         isObject(self) ? method(self as never, args[0], args[1]) : apply(builtIn, self, args),
     ]);
-  return rules.map(([native, rule]) => [native, priceOf(rule)]);
-}
-
-/** Level 8 leaves the patterns outside a call to V8. */
-function priceOf(rule: Rule): Rule {
-  const standard = reading(calling(1, fixed(METHOD_STEPS, rule)));
-  const released = reading(calling(1, fixed(STEPS.entry, meteredOnly(rule))));
-  return (builtIn, self, args) => {
-    if (isStandard()) return standard(builtIn, self, args);
-    return meter.call === undefined ? apply(builtIn, self, args) : released(builtIn, self, args);
-  };
-}
-
-function meteredOnly(rule: Rule): Rule {
-  return (builtIn, self, args) =>
-    meter.countsSizes ? rule(builtIn, self, args) : apply(builtIn, self, args);
+  return rules.map(([native, rule]) => [native, reading(calling(1, fixed(METHOD_STEPS, rule)))]);
 }
 
 function optionalText(value: unknown): string {

@@ -1,6 +1,7 @@
 // Translates a pattern into a graph of instructions, which the matcher runs and `native-bound.ts` analyses.
 import { type AST, visitRegExpAST } from "@eslint-community/regexpp";
-import { ASCII, type CharacterSet, type Sets, type StringSet } from "./character-set.ts";
+import { ASCII, type CharacterSet, characterSetOf } from "./character-set.ts";
+import { StringSet } from "./string-set.ts";
 import type { Syntax } from "./syntax.ts";
 
 type Kind =
@@ -75,7 +76,6 @@ export class Program {
   readonly isAnchored: boolean;
   /** The name of each group. The whole match is group 0. */
   readonly names: (string | null)[];
-  readonly sets: Sets;
   readonly usedSets: Map<string, CharacterSet> = new Map();
   registers: number;
   rows = 0;
@@ -86,9 +86,8 @@ export class Program {
   readonly #captures = new Map<AST.Node, [number, number]>();
   readonly #mayBeEmpty = new Map<AST.Node, boolean>();
 
-  constructor({ pattern, names, flags }: Syntax, sets: Sets) {
+  constructor({ pattern, names, flags }: Syntax) {
     this.flags = flags;
-    this.sets = sets;
     this.isUnicode = /[uv]/.test(flags);
     this.names = names;
     const hasReferences = this.#numberGroups(pattern);
@@ -144,7 +143,7 @@ export class Program {
   /** The set of an element that matches exactly one character, under the flags that apply there. */
   setOf(node: AST.Element, flags: string): CharacterSet {
     const key = `${flags} ${node.type === "Character" ? node.value : node.raw}`;
-    const set = this.usedSets.get(key) ?? this.sets.characters(node, setFlagsOf(flags));
+    const set = this.usedSets.get(key) ?? characterSetOf(node, setFlagsOf(flags));
     this.usedSets.set(key, set);
     return set;
   }
@@ -185,7 +184,7 @@ export class Program {
       const close = this.#add({ kind: "save", register: register ^ 1, next });
       return this.#add({ kind: "save", register, next: this.#choice(node.alternatives, close, place) });
     }
-    const strings = this.sets.strings(node, setFlagsOf(place.flags), place.isBackward);
+    const strings = new StringSet(node, setFlagsOf(place.flags), place.isBackward);
     return this.#add({ kind: "strings", strings, next }, place);
   }
 

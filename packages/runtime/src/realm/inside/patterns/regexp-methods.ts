@@ -3,7 +3,7 @@
 import { countSizeSteps } from "../../metering/meter.ts";
 import { STEPS } from "../prices/sizes.ts";
 import { compiled, isRegExp, patternOf } from "./compiled-patterns.ts";
-import { isStandard, unseen } from "./last-match.ts";
+import { unseen } from "./last-match.ts";
 import type { Pattern } from "./pattern.ts";
 import { limitOf, PIECE_STEPS, Replacement, textOf } from "./text-prices.ts";
 
@@ -128,7 +128,7 @@ function withCopy(regExp: RegExp, addedFlag: string): { lastIndex?: number } {
   const flags = given.includes(addedFlag) ? given : given + addedFlag;
   const source = isRegExp(regExp) ? patternOf(regExp).source : textOf(Object(regExp).source);
   // Another constructor may take any flags, and its result is compiled at its first search.
-  if (Species === RegExp || !isStandard()) compiled(source, flags, false);
+  if (Species === RegExp) compiled(source, flags, false);
   countSizeSteps(12 * CONSTRUCTION_STEPS + 2 * source.length);
   const standIn = new StandIn(new Species(regExp, flags), flags);
   function species(): StandIn {
@@ -176,15 +176,14 @@ export function replace(regExp: RegExp, given: unknown, replacer: unknown): stri
   const replacement = new Replacement(replacer);
   const { value } = replacement;
   const flags = loopFlags(regExp);
-  // Without a match, the result is no copy. Level 8 charges for one all the same.
+  // Without a match, the result is no copy.
   const copySteps = text.length * STEPS.character;
-  if (!isStandard()) countSizeSteps(copySteps);
   const pattern =
     flags !== "" && typeof value === "string" && !value.includes("$") ? plainPattern(regExp) : undefined;
   if (pattern === undefined) {
     const standIn = new StandIn(regExp, flags, replacement);
     const result = apply(prototype[Symbol.replace], standIn, [text, value]);
-    if (isStandard() && standIn.hasMatched) countSizeSteps(copySteps);
+    if (standIn.hasMatched) countSizeSteps(copySteps);
     return result;
   }
   regExp.lastIndex = 0;
@@ -195,7 +194,7 @@ export function replace(regExp: RegExp, given: unknown, replacer: unknown): stri
     end = found.index + found[0].length;
   });
   if (pieces.length === 0) return text;
-  if (isStandard()) countSizeSteps(copySteps);
+  countSizeSteps(copySteps);
   countSizeSteps(pieces.length * replacement.steps(text, 0));
   pieces.push(text.slice(end));
   return pieces.join(value as string);

@@ -1,9 +1,9 @@
 // Lets V8 find the places where a match can begin, by a short row of classes. Such a search never backtracks.
 import { countSizeSteps, meter } from "../../metering/meter.ts";
+import type { CharacterSet } from "./character-set.ts";
 import { ASCII } from "./character-set.ts";
 import { type CodePoints, classOf, difference, union } from "./code-points.ts";
 import type { Instruction, Program } from "./program.ts";
-import type { StandardSet } from "./standard-sets.ts";
 
 const SCAN_STEPS = 2;
 /** The most that a scan costs for each character. */
@@ -129,7 +129,7 @@ function follow(
   if (kind === "choice" || kind === "repeat") layers[0]?.reached.add(other);
   if (kind !== "run") return void layers[0]?.reached.add(next);
   for (const [count, { reached, sets }] of layers.entries()) {
-    if (count < max) sets.add((set as StandardSet).members);
+    if (count < max) sets.add((set as CharacterSet).members);
     if (count >= min && count <= max) reached.add(next);
   }
 }

@@ -1,7 +1,7 @@
 // The prices of replacements, and of `replace` and `split` with a plain text as the pattern.
 import { countSizeSteps } from "../../metering/meter.ts";
 import { numeric, printed } from "../prices/operators.ts";
-import { hasLowerPrices, lowered, STEPS } from "../prices/sizes.ts";
+import { STEPS } from "../prices/sizes.ts";
 import { searchSteps } from "../prices/text-prices.ts";
 
 /** A part of a text, as an item of a list. */
@@ -62,7 +62,7 @@ export class Replacement {
   }
 }
 
-/** Charges for a search, and `steps` for each of the first `countMax` occurrences. Returns the steps that level 8 charges more. */
+/** Charges for a search, and `steps` for each of the first `countMax` occurrences. Returns by how many steps the search has stayed below its highest price. */
 export function chargeOccurrences(text: string, sought: string, countMax: number, steps: number): number {
   if (sought === "") {
     countSizeSteps(Math.min(text.length + 1, countMax) * steps);
@@ -70,14 +70,13 @@ export function chargeOccurrences(text: string, sought: string, countMax: number
   }
   const comparisons =
     sought.length > LINEAR_SOUGHT_MAX ? Math.max(0, text.length - sought.length) * sought.length : 0;
-  countSizeSteps(lowered(SEARCH_STEPS_MAX, 0) * text.length + comparisons / 16);
+  countSizeSteps(comparisons / 16);
   let end = 0;
   for (let count = 0; count < countMax && end >= 0; count += 1) {
     const at = text.indexOf(sought, end);
     end = at < 0 ? -1 : at + sought.length;
     if (at >= 0) countSizeSteps(steps);
   }
-  if (!hasLowerPrices()) return 0;
   // The built-in searches again.
   const most = Math.floor(SEARCH_STEPS_MAX * text.length);
   const searched = Math.min(most, Math.ceil(2 * searchSteps(text, sought, 0, end < 0 ? text.length : end)));

@@ -1,7 +1,7 @@
 // Every function of the language has a price: by the sizes of its operands and result, unless a list has a better one.
 import { ITERATOR_PROTOTYPE } from "../../../determinism/built-ins/list-built-ins.ts";
 import { keepMessage } from "../../engine-messages.ts";
-import { isAlikeOnAllNodes, meter } from "../../metering/meter.ts";
+import { meter } from "../../metering/meter.ts";
 import { replaceNative } from "../metering/generated-functions.ts";
 import { patternPrices } from "../patterns/pattern-prices.ts";
 import { FUNCTION_PRICES } from "./function-prices.ts";
@@ -45,11 +45,11 @@ const bySizes: Price = before(
 const error: Price = (builtIn, self, args) => {
   chargeSize(ERROR_STEPS + STEPS.character * lengthOf(printed(args[0])));
   const made = apply(builtIn, self, args);
-  if (isAlikeOnAllNodes()) keepMessage(made);
+  keepMessage(made);
   return made;
 };
 
-/** Level 7 forgets the steps inside `console`, so these become size steps. */
+/** The steps inside `console` count as size steps. */
 const printing: Price = (builtIn, self, args) => {
   const { steps } = meter;
   apply(builtIn, self, args);
@@ -109,7 +109,7 @@ export function preparePrices(): void {
   // These are the only setters that convert their value.
   for (const key of ["input", "$_"]) {
     const native = Reflect.getOwnPropertyDescriptor(RegExp, key)?.set as BuiltIn;
-    const set = (value: unknown): unknown => native(meter.countsSizes ? printed(value) : value);
+    const set = (value: unknown): unknown => native(printed(value));
     Object.defineProperty(RegExp, key, { set });
   }
 }
@@ -141,7 +141,7 @@ export function installPrices(globals: readonly string[]): void {
 function countImplicitJoins(): void {
   const value = replaceNative(Array.prototype, "toString", {
     apply(native, self) {
-      const join = meter.countsSizes && meter.call !== undefined ? self?.join : undefined;
+      const join = meter.call !== undefined ? self?.join : undefined;
       if (typeof join !== "function") return apply(native, self, []);
       chargeSize(2 * STEPS.entry);
       // The inner lists of a join add only their own levels.

@@ -1,11 +1,11 @@
 // V8 joins two texts in constant time, and copies their characters when the result is first read. Texts have no
 // identity, so the count knows a joined text by its length.
 import { meter } from "../../metering/meter.ts";
-import { chargeSize, lowered, perCall, STEPS } from "./sizes.ts";
+import { chargeSize, perCall, STEPS } from "./sizes.ts";
 
 const SHORT_TEXT = 48;
 const JOIN_STEPS = 24;
-/** From level 9, for a text that is too short to be a long chain. */
+/** For a text that is too short to be a long chain. */
 const SMALL_JOIN_STEPS = 14;
 const SLOTS = 0x1_0000;
 /** V8 asks the system for the memory of each longer text. */
@@ -34,7 +34,7 @@ function slotOf(text: string): number {
 /** Notes the result of a concatenation. */
 export function joined<Value>(text: Value, reusedLength = 0): Value {
   const isSmall = typeof text === "string" && text.length < LARGE_TEXT;
-  chargeSize(lowered(JOIN_STEPS, isSmall ? SMALL_JOIN_STEPS : JOIN_STEPS));
+  chargeSize(isSmall ? SMALL_JOIN_STEPS : JOIN_STEPS);
   beginCall();
   lastLength = typeof text === "string" ? text.length : -1;
   if (typeof text !== "string" || text.length < SHORT_TEXT || meter.call === undefined) return text;
@@ -82,8 +82,8 @@ function chargeCopy(text: string): void {
 
 /** For a copy into memory that an earlier copy has paid for. */
 function charactersPerStep(length: number): number {
-  if (length < LARGE_TEXT) return lowered(20, 28);
-  return lowered(4, length < 2 * LARGE_TEXT ? 16 : 10);
+  if (length < LARGE_TEXT) return 28;
+  return length < 2 * LARGE_TEXT ? 16 : 10;
 }
 
 /** Notes a part of a text. V8 does not copy a part of 13 characters or more, which therefore keeps the whole in memory. */

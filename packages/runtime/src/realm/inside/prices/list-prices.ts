@@ -13,9 +13,7 @@ import {
   before,
   chargeSize,
   fixed,
-  hasLowerPrices,
   lengthOf,
-  lowered,
   memorySteps,
   type Price,
   type PriceList,
@@ -53,12 +51,11 @@ function rangeAt(args: unknown[], at: number, length: number): number {
 }
 
 /** A service's callback counts its own runs, so a frozen list costs no more than another. */
-function eachItem(steps: number, next: Price = apply, laterSteps = steps): Price {
+function eachItem(steps: number, next: Price = apply): Price {
   const stepsOf = (list: unknown): number => {
-    const each = lowered(steps, laterSteps);
     const pass =
-      Array.isArray(list) && !Object.isExtensible(list) ? each * list.length : passSteps(list, each);
-    return lowered(STEPS.object, 4) + pass;
+      Array.isArray(list) && !Object.isExtensible(list) ? steps * list.length : passSteps(list, steps);
+    return 4 + pass;
   };
   return nested(calling(0, before(stepsOf, next)));
 }
@@ -134,7 +131,7 @@ const sorting: Price = (builtIn, self, args) => {
   const length = itemsIn(self);
   const rounds = 32 - Math.clz32(length);
   chargeSize(STEPS.object + length * (args[0] === undefined ? 6 * rounds : 30 + 5 * rounds));
-  chargeSize(isProxy(self) ? 200 * length : lowered(100, 30));
+  chargeSize(isProxy(self) ? 200 * length : 30);
   const [compare] = args;
   if (typeof compare === "function") args[0] = (one: unknown, other: unknown) => numeric(compare(one, other));
   else if (Array.isArray(self) && !isProxy(self)) chargeTextOrder(self, rounds);
@@ -174,13 +171,13 @@ function joinItems(list: ArrayLike<unknown>, separator: unknown): string {
   chargeSize(
     STEPS.entry +
       joinedLists().length / 4 +
-      passSteps(list, lowered(8, 5), length) +
+      passSteps(list, 5, length) +
       STEPS.character * between.length * (length - 1),
   );
   const texts: string[] = [];
   for (let at = 0; at < length; at += 1) {
     const item = list[at] ?? "";
-    if (hasLowerPrices() && typeof item === "number" && (item | 0) === item) chargeSize(6);
+    if (typeof item === "number" && (item | 0) === item) chargeSize(6);
     else printed(item);
     const text = `${item}`;
     chargeSize(STEPS.character * text.length);
@@ -217,7 +214,7 @@ const flattened = after((made) => (Array.isArray(made) ? 20 * made.length : 0));
 const moving = (stepsOfItem: (args: unknown[]) => number): Price =>
   before((self, args) => {
     const length = itemsIn(self);
-    const steps = lowered(3 / 16, length <= SHORT_LIST ? stepsOfItem(args) : 3 / 16);
+    const steps = length <= SHORT_LIST ? stepsOfItem(args) : 3 / 16;
     return 8 + STEPS.item * args.length + passSteps(self, steps, length);
   });
 const converting =
@@ -259,19 +256,18 @@ const OF_ALL_LISTS = {
   "forEach reduce reduceRight": eachItem(2),
   filter: eachItem(3, after(memorySteps, fixed(2 * STEPS.entry))),
   map: eachItem(
-    3,
+    2,
     after(
       memorySteps,
-      before((self) => lowered(2 * STEPS.entry, Array.isArray(self) ? 0 : 2 * STEPS.entry)),
+      before((self) => (Array.isArray(self) ? 0 : 2 * STEPS.entry)),
     ),
-    2,
   ),
   "some every find findIndex findLast findLastIndex": nested(calling(0, untilFound)),
   includes: searching("includes"),
   indexOf: searching("indexOf"),
   lastIndexOf: searching("lastIndexOf"),
   "sort toSorted": nested(calling(0, sorting)),
-  reverse: before((self) => passSteps(self, lowered(0.5, 0.3))),
+  reverse: before((self) => passSteps(self, 0.3)),
   join: nested(joinPrice),
   // `countImplicitJoins` has replaced this method.
   toString: null,

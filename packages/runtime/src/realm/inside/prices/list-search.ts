@@ -1,8 +1,8 @@
-// From level 9, `includes` and `indexOf` of a plain list are charged for the comparisons up to their match.
+// `includes` and `indexOf` of a plain list are charged for the comparisons up to their match.
 import { isSlowList } from "./iteration.ts";
 import { read } from "./joined-texts.ts";
 import { equality } from "./operators.ts";
-import { type BuiltIn, chargeSize, hasLowerPrices } from "./sizes.ts";
+import { type BuiltIn, chargeSize } from "./sizes.ts";
 
 const LONG_TEXT = 48;
 const { includes, indexOf } = Array.prototype;
@@ -13,7 +13,7 @@ export function isSearchedDirectly(
   list: unknown,
   [sought, from]: unknown[],
 ): list is unknown[] {
-  if (!hasLowerPrices() || (builtIn !== includes && builtIn !== indexOf) || isSlowList(list)) return false;
+  if ((builtIn !== includes && builtIn !== indexOf) || isSlowList(list)) return false;
   const isPlain = Object.getPrototypeOf(list) === Array.prototype && (list as unknown[]).length <= 0x10_0000;
   const isConverted = from === undefined || typeof from === "number";
   return (

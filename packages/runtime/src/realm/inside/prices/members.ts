@@ -6,7 +6,7 @@ import { chargeTextKey } from "./hash-keys.ts";
 import { takeLastJoined } from "./joined-texts.ts";
 import { holdsFloats, isAnyNaN } from "./one-nan.ts";
 import { numeric, printed } from "./operators.ts";
-import { chargeSize, hasLowerPrices, perCall, STEPS } from "./sizes.ts";
+import { chargeSize, perCall, STEPS } from "./sizes.ts";
 
 /** V8 keeps an object's items in a hash table once an index lies this far beyond their room. */
 const GAP_MAX = 1_024;
@@ -77,10 +77,9 @@ function chargeStore(owner: unknown, key: unknown, value: unknown): void {
   else if (Array.isArray(owner) && !isProxy(owner)) chargeLength(owner, value);
 }
 
-/** From level 9, a named member that exists costs no hidden class. */
+/** A named member that exists costs no hidden class. */
 function isReplaced(owner: unknown, key: unknown): boolean {
-  if (!hasLowerPrices() || typeof key !== "string" || typeof owner !== "object" || key === "length")
-    return false;
+  if (typeof key !== "string" || typeof owner !== "object" || key === "length") return false;
   return !isProxy(owner) && Object.hasOwn(owner as object, key);
 }
 
@@ -201,9 +200,9 @@ export function copied<Made extends object>(made: Made, steps: number = STEPS.en
   return made;
 }
 
-/** From level 9, a copy with the names of an earlier one costs no hidden classes. Notes these names. */
+/** A copy with the names of an earlier one costs no hidden classes. Notes these names. */
 function isKnownShape(keys: string[]): boolean {
-  if (!hasLowerPrices() || keys.length > 16 || indexOf(keys[0]) >= 0) return false;
+  if (keys.length > 16 || indexOf(keys[0]) >= 0) return false;
   const known = copiedShapes().get(keys.at(-1));
   if (known?.length === keys.length && known.every((key, at) => key === keys[at])) return true;
   if (copiedShapes().size >= SHAPES_MAX) copiedShapes().clear();

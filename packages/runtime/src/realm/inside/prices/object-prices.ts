@@ -12,7 +12,6 @@ import {
   chargeSize,
   fixed,
   lengthOf,
-  lowered,
   type Price,
   type PriceList,
   STEPS,
@@ -79,7 +78,7 @@ function filling(addItem: (table: Table, item: unknown, make: BuiltIn) => void):
     if (!isIterable(source)) return make(source);
     const table = make() as Table;
     for (const item of read(source)) {
-      chargeSize(lowered(20, 10));
+      chargeSize(10);
       addItem(table, item, make);
     }
     return table;

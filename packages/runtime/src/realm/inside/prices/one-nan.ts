@@ -1,7 +1,6 @@
 // The bits of a NaN depend on the version of V8, and on whether the code that has made it was optimised. A service sees
-// them once it writes that number as bytes. So from feature level 9, every NaN is written with the same bits.
+// them once it writes that number as bytes. So every NaN is written with the same bits.
 import { isArrayBuffer, isFloat32Array, isFloat64Array, isProxy } from "node:util/types";
-import { isAlikeOnAllNodes } from "../../metering/meter.ts";
 import { type BuiltIn, chargeSize, lengthOf, type Price } from "./sizes.ts";
 
 const { apply } = Reflect;
@@ -9,7 +8,7 @@ const TypedArray = Object.getPrototypeOf(Int8Array);
 
 /** Whether a value becomes NaN without any code of the service, and must then get the usual bits. */
 export function isAnyNaN(value: unknown): boolean {
-  return (value === undefined || Number.isNaN(value)) && isAlikeOnAllNodes();
+  return value === undefined || Number.isNaN(value);
 }
 
 /** Whether the items of the value are floating-point numbers. */
@@ -64,7 +63,6 @@ export function writeOneNaN(prices: Map<unknown, Price | null>): void {
 
 function around(write: Price, price: Price): Price {
   return (builtIn, self, args) => {
-    if (!isAlikeOnAllNodes()) return price(builtIn, self, args);
     const aligned: BuiltIn = function (this: unknown, ...given) {
       return write(builtIn, this, given);
     };

@@ -1,4 +1,4 @@
-// From feature level 9, every function that Destiny hands to a service has a price: by the sizes of its arguments and
+// Every function that Destiny hands to a service has a price: by the sizes of its arguments and
 // result, unless `OWN_PRICES` has a better one. Functions that it returns get their price in turn (docs/adr/metering.md).
 import { isMap, isProxy, isSet } from "node:util/types";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
@@ -14,7 +14,6 @@ const { apply, getPrototypeOf } = Reflect;
 /** Taken before the realm replaces it with one that hides the instrumentation. */
 const { toString: sourceOf } = Function.prototype;
 
-const OWN_FUNCTIONS_LEVEL = 9;
 const CALL_STEPS = 100;
 /** A result with functions, each of which gets its price. */
 const DEFINITION_STEPS = 24_000;
@@ -83,11 +82,6 @@ function priceOf(origin: string, name: string): OwnPrice | null {
   return listed === undefined ? (prices?.get("*") ?? BY_SIZES) : listed;
 }
 
-/** Whether the running evaluation counts Destiny's own functions. */
-export function countsOwnFunctions(): boolean {
-  return meter.level >= OWN_FUNCTIONS_LEVEL;
-}
-
 /** The built-ins, and the objects whose functions have their price. */
 const visited = new WeakSet<object>();
 
@@ -107,7 +101,6 @@ export function exemptBuiltIns(builtIns: readonly object[]): void {
 
 function counting(own: BuiltIn, origin: string, price: OwnPrice): BuiltIn {
   return function counted(this: unknown, ...args: unknown[]): unknown {
-    if (!countsOwnFunctions()) return apply(own, this, args);
     const steps = meter.call === undefined ? 0 : chargeCall(price, args);
     try {
       const result = apply(own, this, args);
@@ -197,7 +190,7 @@ export function countedExport(name: string, value: unknown): unknown {
 
 /** A call can make many iterators, and entries in `visited` for each would slow down the garbage collector. */
 function priceIterator(iterator: object): void {
-  if (countsOwnFunctions() && meter.call !== undefined) chargeOwn(2 * CALL_STEPS);
+  if (meter.call !== undefined) chargeOwn(2 * CALL_STEPS);
   if (!visited.has(getPrototypeOf(iterator) as object)) priceAll(ITERATOR, "", getPrototypeOf(iterator));
   for (const key of Object.keys(iterator))
     if (priceOf(ITERATOR, key) !== null) priceAll(ITERATOR, key, memberOf(iterator, key));
@@ -207,11 +200,11 @@ function priceIterator(iterator: object): void {
 export const OWN_GUARD: Pick<FunctionGuard, "priceMembers" | "countMember" | "countValue"> = {
   priceMembers: (origin, owner) => (origin === ITERATOR ? priceIterator(owner) : priceAll(origin, "", owner)),
   countMember(origin, name, value) {
-    if (!countsOwnFunctions() || meter.call === undefined || priceOf(origin, name) === null) return;
+    if (meter.call === undefined || priceOf(origin, name) === null) return;
     chargeOwn(CALL_STEPS);
     takeResult(origin, name, value);
   },
   countValue(value) {
-    if (countsOwnFunctions() && meter.call !== undefined) chargeArgument(value);
+    if (meter.call !== undefined) chargeArgument(value);
   },
 };

@@ -1,4 +1,4 @@
-// Measures the values that a service and Destiny's own functions give each other. These counts belong to feature level 9.
+// Measures the values that a service and Destiny's own functions give each other.
 import { DEPTH_MAX } from "@destiny/core/service/values/checked-data";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/values/data-errors";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";

@@ -40,12 +40,6 @@ export function chargeSize(steps: number): void {
   if (meter.sizeSteps > meter.sizeRoom) countSteps(0);
 }
 
-/** Whether the prices of level 9 apply. None of them may be above that of level 8, or a raise would break a call. */
-export const hasLowerPrices = (): boolean => meter.level >= 9;
-
-/** A price of level 8, or the lower one from level 9. */
-export const lowered = (atLevel8: number, later: number): number => (hasLowerPrices() ? later : atLevel8);
-
 /** Returns a function that gives each call a value of its own. No count may depend on an earlier call. */
 export function perCall<Value>(make: (earlier?: Value) => Value): () => Value {
   let call: unknown = null;
@@ -69,7 +63,7 @@ export function lengthOf(value: unknown): number {
   return value instanceof Set && isSet(value) ? setSize.call(value) : 0;
 }
 
-/** A list of the state counts each read. Level 7 lacks this read, so its steps become size steps. */
+/** A list of the state counts each read. The steps of this read count as size steps. */
 function listLength(list: unknown[]): number {
   const { steps } = meter;
   const { length } = list;
@@ -86,7 +80,6 @@ export function isLatin1(text: string): boolean {
 
 /** An item of a list that is one character of a text. V8 has a text ready for each character of Latin-1. */
 export function characterItemSteps(text: string): number {
-  if (!hasLowerPrices()) return STEPS.object;
   return isLatin1(text) ? 2 * STEPS.item : STEPS.object;
 }
 

@@ -10,10 +10,8 @@ import {
   before,
   chargeSize,
   fixed,
-  hasLowerPrices,
   isLatin1,
   lengthOf,
-  lowered,
   memorySteps,
   type Price,
   type PriceList,
@@ -54,10 +52,7 @@ export function searchSteps(text: string, sought: string, from: number, length: 
     const code = text.charCodeAt(from + ((Math.imul(meter.sizeSteps + sample, 0x9e37_79b1) >>> 1) % length));
     if ((code & 0xff) === byte || code >> 8 === byte) hits += 1;
   }
-  return (
-    SAMPLES +
-    length * (lowered(1 / 32, length < CACHED_TEXT ? 1 / 256 : 1 / 64) + (lowered(1.5, 1) * hits) / SAMPLES)
-  );
+  return SAMPLES + length * ((length < CACHED_TEXT ? 1 / 256 : 1 / 64) + hits / SAMPLES);
 }
 
 /** The search for a long text may compare that text at each position. */
@@ -134,8 +129,8 @@ const joining: Price = (builtIn, self, args) => {
 function escaping(stepsOfEscape: number): Price {
   return after(memorySteps, (builtIn, self, args) => {
     const text = firstText(args);
-    chargeSize(30 + lowered(stepsOfEscape, 0.5) * text.length);
-    if (hasLowerPrices()) chargeSize(Math.floor(escapeSteps(text, stepsOfEscape - 0.5)));
+    chargeSize(30 + 0.5 * text.length);
+    chargeSize(Math.floor(escapeSteps(text, stepsOfEscape - 0.5)));
     return apply(builtIn, self, args);
   });
 }
@@ -172,18 +167,16 @@ const dating = after(
   (made) => (typeof made === "string" ? 1_000 : 0),
   before(
     (_, [text]) =>
-      lowered(80, typeof text === "string" ? 20 : 80) +
-      2 * lengthOf(typeof text === "bigint" ? printed(text) : text),
+      (typeof text === "string" ? 20 : 80) + 2 * lengthOf(typeof text === "bigint" ? printed(text) : text),
     withNumbers,
   ),
 );
 
 const computing = before((_, args) => 2 + 2 * args.length, withNumbers);
 
-/** A spread is charged for a function that keeps its arguments. From level 9, `max` and `min` give most of that back. */
+/** A spread is charged for a function that keeps its arguments. `max` and `min` give most of that back. */
 const extreme: Price = (builtIn, self, args) => {
-  if (args.length <= 8 || !hasLowerPrices() || !takeLastSpread(args.length))
-    return computing(builtIn, self, args);
+  if (args.length <= 8 || !takeLastSpread(args.length)) return computing(builtIn, self, args);
   meter.sizeSteps -= 16 * args.length;
   countSteps(0);
   return withNumbers(builtIn, self, args);
@@ -255,11 +248,11 @@ export const TEXT_PRICES: PriceList = {
   },
   Date: { now: null, parse: dating, UTC: fixed(STEPS.object, withNumbers) },
   "Date.prototype": {
-    "*": before((_, args) => lowered(STEPS.object, args.length > 0 ? STEPS.object : 0), withNumbers),
+    "*": before((_, args) => (args.length > 0 ? STEPS.object : 0), withNumbers),
     constructor: dating,
     "getTime valueOf": null,
     "toISOString toJSON toUTCString": fixed(200),
-    toDateString: before(() => lowered(800, 110)),
+    toDateString: fixed(110),
     "toString toTimeString @toPrimitive": fixed(800),
   },
   "Error.prototype": { toString: after(memorySteps, fixed(STEPS.entry)) },

@@ -1,4 +1,3 @@
-import { RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { EntryMap } from "@destiny/core/service/storage/entry-map";
 import { rulesIn } from "@destiny/core/service/versions/conversion";
@@ -6,10 +5,11 @@ import type { StoreRead, Trial } from "@destiny/core/service/versions/convertibl
 import type { EntryInspector } from "@destiny/core/service/versions/entry-inspector";
 import { collectionIn, EntryScan } from "@destiny/core/service/versions/entry-scan";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { tryCheck } from "../../determinism/guard/guarded-conversion.ts";
-import { allowing } from "../../determinism/guard/resource-guard.ts";
-import { inScope } from "../../program/command-scope.ts";
-import { runStep } from "../../realm/metering/budgets.ts";
+import { tryCheck } from "../determinism/guard/guarded-conversion.ts";
+import { allowing } from "../determinism/guard/resource-guard.ts";
+import { inScope } from "../program/command-scope.ts";
+import { runStep } from "../realm/metering/budgets.ts";
+import { LIMITS_OUTSIDE_CALLS } from "../realm/metering/meter.ts";
 
 /** How long a replica checks entries before it serves again. */
 export const SLICE_MILLIS = 10;
@@ -63,7 +63,7 @@ export class DataCheck {
       const before = { entries: stored, rules: collectionsOf(running) };
       const inspect = trial.converters.entryInspector(before, { entries: converted, rules });
       this.#scan = scan;
-      const limits = next.callLimits ?? RELEASED_CALL_LIMITS;
+      const limits = next.callLimits ?? LIMITS_OUTSIDE_CALLS;
       this.#slice = () =>
         runStep(limits, () => guarded((read) => this.#visit(scan, converted, inspect, read)));
       this.#slice();

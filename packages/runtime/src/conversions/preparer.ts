@@ -1,16 +1,15 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { RELEASED_CALL_LIMITS } from "@destiny/core/service/interface/call-limits";
 import type { PreparationProgress } from "@destiny/core/service/interface/preparation";
 import type { Service } from "@destiny/core/service/interface/service";
-import { isPreparedAt } from "@destiny/core/service/interface/service-rules";
 import { type Converters, OWN_CONVERTERS } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
-import { withDeterminismGuard } from "../../determinism/guard/determinism-guard.ts";
-import { runGuarded } from "../../determinism/guard/guarded-invocation.ts";
-import { allowing } from "../../determinism/guard/resource-guard.ts";
-import { observed } from "../../determinism/output/function-observer.ts";
-import { runStep } from "../../realm/metering/budgets.ts";
-import { RealmService } from "../../realm/realm-service.ts";
+import { withDeterminismGuard } from "../determinism/guard/determinism-guard.ts";
+import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
+import { allowing } from "../determinism/guard/resource-guard.ts";
+import { observed } from "../determinism/output/function-observer.ts";
+import { runStep } from "../realm/metering/budgets.ts";
+import { LIMITS_OUTSIDE_CALLS } from "../realm/metering/meter.ts";
+import { RealmService } from "../realm/realm-service.ts";
 import { collectionsOf } from "./data-check.ts";
 
 /** The code of a change, from an evaluation that nothing else has used. */
@@ -21,20 +20,18 @@ export interface PreparedCode {
 }
 
 /** Whether an upgrade through these versions is prepared. The `convert` of a skipped version needs that version's indexes. */
-export function preparesLine(featureLevel: number, line: readonly ServiceVersion[]): boolean {
-  return line.every((each) => isPreparedAt(featureLevel, each)) && !line.slice(1, -1).some(hasConvert);
+export function preparesLine(line: readonly ServiceVersion[]): boolean {
+  return !line.slice(1, -1).some(hasConvert);
 }
 
 /** Runs the steps that prepare a running service's collections for the next version (docs/adr/conversion.md). */
 export class Preparer {
   readonly #running: Service;
-  readonly #featureLevel: number;
   #evaluated: (PreparedCode & { readonly period: string }) | undefined;
 
   /** `running` is the service without the replica's wrappers. */
-  constructor(running: Service, featureLevel: number) {
+  constructor(running: Service) {
     this.#running = running;
-    this.#featureLevel = featureLevel;
   }
 
   get progress(): PreparationProgress | null {
@@ -44,17 +41,17 @@ export class Preparer {
   /** Runs one step for the change with this serial number. Returns whether the switch can follow. */
   step(serial: number, evaluate: () => PreparedCode): boolean {
     const preparation = this.#running.state.background?.preparation;
-    if (preparation === undefined || !isPreparedAt(this.#featureLevel, this.#running)) return true;
+    if (preparation === undefined) return true;
     const { line, converters = OWN_CONVERTERS } = this.#codeOf(serial, evaluate);
     const later = line.slice(1);
     const last = present(line.at(-1), "a version");
-    if (!preparesLine(this.#featureLevel, line)) return true;
+    if (!preparesLine(line)) return true;
     converters.enter?.();
     const versions = later.map(({ version }) => version);
     const collections = converters.nextCollections(collectionsOf(last), versions);
     const step = (): boolean => preparation.step({ collections, hasConvert: later.some(hasConvert) });
     const limited = (): boolean =>
-      runStep(last.callLimits ?? RELEASED_CALL_LIMITS, step, () => {
+      runStep(last.callLimits ?? LIMITS_OUTSIDE_CALLS, step, () => {
         this.#evaluated = undefined;
       });
     try {
