@@ -194,12 +194,7 @@ export const operatorFolderMayImport = inOrder([
 
 /** The only files that may import a folder `released`. One entry for a whole package would join its layers in a circle. */
 export const releasedSeams = {
-  core: [
-    "service/choose-behaviour",
-    "service/collections/collections-state",
-    "replica/checkpoints/state-forms",
-  ],
-  signer: ["journal/journal-record", "journal/journal-scan"],
+  core: ["service/choose-behaviour", "service/collections/collections-state"],
   client: ["session/requests/request-signer", "session/sending/submissions"],
   node: ["process/facts/ask-facts", "store/open-log", "transport/clients/client-port"],
   cli: ["install/choose-code"],

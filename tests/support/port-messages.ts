@@ -135,12 +135,12 @@ export const MESH_ROWS: readonly Row[] = [
   ["FetchNodes", "a member or a joiner", "the sender"],
   ["Forward", "a member or a joiner", CALLER],
   [
-    "StatePages StateDigests",
+    "StatePages StateDeclined",
     "a member or a guest",
     "nobody; only a learner takes them from a former member",
   ],
   ...[
-    "Anchor FetchState HandoverShare ExecSig ExecProof CheckpointSig CheckpointProof Status Milestones",
+    "Anchor HandoverShare ExecSig ExecProof CheckpointSig CheckpointProof Status Milestones",
     "ReadAsk ReadFollow ReadShare Poll PollAnswer ResultsAsk ResultsAnswer AssignRequest Complaint Contradiction Roster",
     "ClockAsk ClockAnswer HeaderRelay Need Rejoin Challenge Health Reinstate Pull FetchBodies Body FetchNewView",
     "VouchAsk VouchAnswer VouchAgain",

@@ -9,7 +9,7 @@ import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
 import { Forward } from "@destiny/core/wire/peers/forward";
 import type { Message } from "@destiny/core/wire/peers/messages";
-import { StateDigests, StatePages } from "@destiny/core/wire/peers/state-transfer";
+import { StateDeclined, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Trust } from "@destiny/simulator/trust/trust";
 import { valueHash } from "@destiny/simulator/trust/value-hash";
@@ -25,7 +25,7 @@ import { Drafts } from "./drafts.ts";
 import type { EpochHarness } from "./epoch-harness.ts";
 import { lieAboutTheEnd, replayReady } from "./lies.ts";
 
-const WITHHELD = [StatePages, StateDigests, Anchor, HandoverShare];
+const WITHHELD = [StatePages, StateDeclined, Anchor, HandoverShare];
 /** The frames of an epoch that are kept for the next one, and how many of them are replayed there. */
 const REMEMBERED = 256;
 const REPLAYS = 100;

@@ -1,10 +1,9 @@
-import type { Effect, HistoryRequest, JobResult, StateRequest } from "@destiny/core/effects/effects";
+import type { Effect, HistoryRequest, JobResult } from "@destiny/core/effects/effects";
 import { SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/core/frames";
-import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import { type InstanceId, type ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { HeldEffects } from "@destiny/core/log/held-effects";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";
-import { StatePages } from "@destiny/core/wire/peers/state-transfer";
 import type { Instant } from "../machine/machine.ts";
 import type { Occasion } from "../network/mesh.ts";
 import type { WatchedSigner } from "../trust/watched-signer.ts";
@@ -112,8 +111,6 @@ export class Performer {
         return effect.deliver();
       case "serve-history":
         return this.#serveHistory(effect.request);
-      case "serve-state":
-        return this.#serveState(effect.request);
       case "notice":
         return this.#options.reply(this.#options.self, effect, this.#at);
       case "epoch":
@@ -174,10 +171,5 @@ export class Performer {
       if (!(message instanceof Proposal) || message.certificate.length > 0)
         this.#send(to, instance, message, "history");
     }
-  }
-
-  #serveState({ to, seq, ticket, pieces }: StateRequest): void {
-    const found = this.#options.disk.pieces(seq, pieces);
-    if (found !== null) this.#send(to, ROOT, new StatePages({ seq, ticket, pieces: found }));
   }
 }

@@ -4,7 +4,6 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { Durability } from "@destiny/core/log/held-effects";
 import type { RestoredCheckpoint } from "@destiny/core/replica/checkpoints/checkpointer";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
-import type { Piece } from "@destiny/core/wire/peers/state-transfer";
 import { SimulatedNodes } from "./nodes.ts";
 
 /** Everything durable on a disk at one time. Only the same kind of disk can take the image back. */
@@ -172,22 +171,6 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   loadCheckpoint(): RestoredCheckpoint | null {
     const newest = this.#checkpoints.at(-1);
     return newest === undefined ? null : { ...newest, older: this.#checkpoints.slice(0, -1) };
-  }
-
-  /**
-   * Reads pieces of a durable checkpoint. Returns null if the checkpoint is not kept or lacks one of the
-   * pieces.
-   */
-  pieces(seq: SequenceNumber, pieces: readonly Piece[]): Uint8Array[] | null {
-    const checkpoint = this.#checkpoints.find((kept) => kept.seq === seq);
-    if (checkpoint === undefined) return null;
-    const found: Uint8Array[] = [];
-    for (const { index, offset, length } of pieces) {
-      const page = checkpoint.pages[index];
-      if (page === undefined || page.length < offset + length) return null;
-      found.push(page.subarray(offset, offset + length));
-    }
-    return found;
   }
 
   /** Begins to write a checkpoint. Returns the function that makes the checkpoint durable. */

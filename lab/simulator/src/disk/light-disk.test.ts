@@ -1,6 +1,5 @@
 import type { LogRecord } from "@destiny/core/effects/effects";
 import { Pull } from "@destiny/core/wire/peers/messages";
-import type { Piece } from "@destiny/core/wire/peers/state-transfer";
 import { expect, test } from "vitest";
 import { Engine } from "../engine/engine.ts";
 import { Server } from "../machine/processors.ts";
@@ -105,21 +104,16 @@ test("a checkpoint is the pages that changed on top of those before", () => {
 
 test("earlier checkpoints can be read beside the newest as long as they are kept", () => {
   const { engine, disk } = open();
-  const whole = (index: number): Piece => ({ index, offset: 0, length: 1 });
-  const pieces = (seq: number): number[] | undefined =>
-    disk.pieces(seq, [whole(0), whole(1)])?.map(([byte]) => byte ?? 0);
+  const older = () =>
+    disk.loadCheckpoint()?.older?.map(({ seq, pages }) => [seq, [...pages].map((each) => each?.[0])]);
   disk.saveCheckpoint({ seq: 4, pages: [page(0, 1), page(1, 2)], pageCount: 2, kept: [] });
-  expect(pieces(4)).toBeUndefined(); // The checkpoint is not durable yet.
+  expect(older()).toBeUndefined(); // The checkpoint is not durable yet.
   disk.saveCheckpoint({ seq: 8, pages: [page(1, 9)], pageCount: 2, kept: [4] });
   engine.run(1_000);
-  expect([pieces(4), pieces(8)]).toEqual([
-    [1, 2],
-    [1, 9],
-  ]);
-  expect(disk.pieces(8, [whole(2)])).toBeNull();
+  expect(older()).toEqual([[4, [1, 2]]]);
   disk.saveCheckpoint({ seq: 12, pages: [page(0, 5)], pageCount: 2, kept: [8] });
   engine.run(2_000);
-  expect([pieces(4), pieces(8), pieces(12)]).toEqual([undefined, [1, 9], [5, 9]]);
+  expect(older()).toEqual([[8, [1, 9]]]);
 });
 
 test("history may be limited", () => {

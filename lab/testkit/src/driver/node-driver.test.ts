@@ -21,7 +21,7 @@ import { Store } from "@destiny/node/store/store";
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { type Departure, type DriverBench, driverSuite } from "./driver-suite.ts";
 import { inProcessSigner } from "./in-process-signer.ts";
-import { marked, markOf, stateIn } from "./scripted-replica.ts";
+import { marked, markOf } from "./scripted-replica.ts";
 
 /** A real store whose disk can be made to take its time: while it does, nothing is said to be durable. */
 class StallingDisk {
@@ -160,7 +160,7 @@ class NodeBench implements DriverBench {
   #onFrame(to: ReplicaId, frame: Uint8Array): void {
     this.#activity += 1;
     const { message } = decodeFrame(frame, digestOf);
-    this.departures.push({ to, mark: markOf(message), ...stateIn(message) });
+    this.departures.push({ to, mark: markOf(message) });
   }
 
   /** Notices every event, for rest to be seen. */

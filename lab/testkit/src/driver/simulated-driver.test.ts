@@ -5,7 +5,7 @@ import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { World } from "@destiny/simulator/cluster/world";
 import { type Departure, type DriverBench, driverSuite } from "./driver-suite.ts";
-import { marked, markOf, ScriptedReplica, stateIn } from "./scripted-replica.ts";
+import { marked, markOf, ScriptedReplica } from "./scripted-replica.ts";
 
 const CLIENT = "c".repeat(32);
 const N = 3;
@@ -25,7 +25,7 @@ class SimulatedBench implements DriverBench {
     this.#world.network.watch(({ from, to, content }) => {
       if (from !== 0) return;
       const message = content as Message;
-      if (to < N) this.departures.push({ to, mark: markOf(message), ...stateIn(message) });
+      if (to < N) this.departures.push({ to, mark: markOf(message) });
       else this.departures.push({ to: "client", mark: (content as { timestamp: number }).timestamp });
     });
   }

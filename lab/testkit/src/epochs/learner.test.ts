@@ -11,7 +11,7 @@ import { Anchor } from "@destiny/core/wire/peers/anchor";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { Milestones } from "@destiny/core/wire/peers/milestones";
 import { CheckpointProof, Status } from "@destiny/core/wire/peers/progress";
-import { FetchNodes, StateDigests, StatePages } from "@destiny/core/wire/peers/state-transfer";
+import { FetchNodes, StateDeclined, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { LightDisk } from "@destiny/simulator/disk/light-disk";
 import { expect, test } from "vitest";
@@ -130,7 +130,7 @@ test("a joining machine that has replaced its saved tree declines a request for 
   const newer = stage.write();
   stage.exchange(learner);
   expect(learner.status().held).toBe(newer.seq);
-  expect(stage.answerOf(learner, anchor.seq)).toBeInstanceOf(StateDigests);
+  expect(stage.answerOf(learner, anchor.seq)).toBeInstanceOf(StateDeclined);
 });
 
 test("a joining machine keeps exactly the nodes of its newest tree", () => {
@@ -182,7 +182,9 @@ test("a checkpoint that was relabelled counts only if it is the state with which
   disk.beginEpoch(1);
   expect([holds(tree), holds(other)]).toEqual([true, false]);
   expect(stage.answerOf(stage.start({ role: "leaving", firstState: tree }), 0)).toBeInstanceOf(StatePages);
-  expect(stage.answerOf(stage.start({ role: "leaving", firstState: other }), 0)).toBeInstanceOf(StateDigests);
+  expect(stage.answerOf(stage.start({ role: "leaving", firstState: other }), 0)).toBeInstanceOf(
+    StateDeclined,
+  );
   disk.wipe();
   expect(holds(tree)).toBe(false);
 });

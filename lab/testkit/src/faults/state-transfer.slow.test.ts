@@ -7,7 +7,7 @@ import { Control } from "@destiny/core/wire/clients/control-operations";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
 import { CheckpointSig } from "@destiny/core/wire/peers/progress";
-import { FetchState, StatePages } from "@destiny/core/wire/peers/state-transfer";
+import { FetchNodes, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
@@ -278,7 +278,7 @@ test("a transfer completes with f silent sources and only one correct holder", (
   const scene = new Scene("destiny", 5).outrun();
   const holder = 2;
   scene.cluster.drop(
-    ({ from, to, message }) => message instanceof FetchState && from === scene.late && to !== holder,
+    ({ from, to, message }) => message instanceof FetchNodes && from === scene.late && to !== holder,
   );
   scene.load(5 * SECOND);
   scene.comeBack(true);

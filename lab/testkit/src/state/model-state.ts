@@ -1,51 +1,55 @@
-import type { Digest } from "@destiny/core/kernel/ids";
-import { encodeShape, shapeBytes } from "@destiny/core/replica/checkpoints/released/shape";
+import type { Effect } from "@destiny/core/effects/effects";
+import { Port } from "@destiny/core/effects/port";
+import { ROOT } from "@destiny/core/kernel/ids";
+import { invariant, present } from "@destiny/core/kernel/invariant";
+import { TreeSnapshot } from "@destiny/core/replica/checkpoints/transfer/tree-snapshot";
+import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { MemoryNodes } from "@destiny/core/state-tree/node-store";
+import { Sealing } from "@destiny/core/state-tree/sealing";
+import { StateTree } from "@destiny/core/state-tree/state-tree";
 import { MerkleTree } from "@destiny/core/wire/merkle";
 import { Anchor, pageLeaf } from "@destiny/core/wire/peers/anchor";
 import { CheckpointProof } from "@destiny/core/wire/peers/progress";
-import { DIGESTS_MAX, type Piece, StateDigests } from "@destiny/core/wire/peers/state-transfer";
+import { type FetchNodes, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import type { Hash } from "@destiny/core/wire/value";
 
-/** A state as tests need one: its pages, and what a correct replica says of them. */
+/** A checkpoint as tests need one: a tree with these values, its anchor, and a correct replica's answers. */
 export class ModelState {
   readonly seq: number;
-  readonly pages: readonly Uint8Array[];
-  readonly leaves: readonly Digest[];
+  readonly values: readonly Uint8Array[];
   readonly anchor: Anchor;
-  readonly #tree: MerkleTree;
+  readonly snapshot: TreeSnapshot;
 
-  /** `pages` are those after the orderer's part and the shape. */
-  constructor(hash: Hash, seq: number, pages: readonly Uint8Array[]) {
+  constructor(hash: Hash, seq: number, values: readonly Uint8Array[]) {
     this.seq = seq;
+    this.values = values;
+    const nodes = new HotNodes(hash, new MemoryNodes());
+    const tree = new StateTree(nodes);
+    for (const [index, value] of values.entries()) tree.put(Uint8Array.of(1, index >> 8, index), value);
+    const { root } = tree.capture();
+    new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+    this.snapshot = new TreeSnapshot(root, nodes);
+
     const part = Uint8Array.of(seq);
-    const lengths = [part.length, shapeBytes(2 + pages.length), ...pages.map(({ length }) => length)];
-    this.pages = [part, encodeShape(lengths), ...pages];
-    this.leaves = this.pages.map((bytes, index) => pageLeaf(index, bytes, hash));
-    this.#tree = new MerkleTree(this.leaves, hash);
-    const proof = new CheckpointProof({ seq, root: this.#tree.root, aggregate: new Uint8Array(48) });
-    this.anchor = new Anchor({ proof, part, pageCount: this.pages.length, path: this.#tree.path(0) });
+    const leaves = [pageLeaf(0, part, hash), present(root.digest, "a sealed tree")];
+    const merkle = new MerkleTree(leaves, hash);
+    const proof = new CheckpointProof({ seq, root: merkle.root, aggregate: new Uint8Array(48) });
+    this.anchor = new Anchor({ proof, part, pageCount: leaves.length, path: merkle.path(0) });
   }
 
-  get shape(): Uint8Array {
-    return this.pages[1] ?? new Uint8Array(0);
-  }
-
-  digests(ticket: number, first = 0): StateDigests {
-    const path = this.#tree.path(first / DIGESTS_MAX, Math.log2(DIGESTS_MAX));
-    const digests = this.leaves.slice(first, first + DIGESTS_MAX);
-    const shape = first === 0 ? this.shape : new Uint8Array(0);
-    return new StateDigests({ seq: this.seq, ticket, first, digests, path, shape });
-  }
-
-  pieces(asked: readonly Piece[]): Uint8Array[] {
-    return asked.map(({ index, offset, length }) => {
-      const page = this.pages[index] ?? new Uint8Array(0);
-      return page.slice(offset, offset + length);
-    });
+  answer(request: FetchNodes): StatePages {
+    const effects: Effect[] = [];
+    this.snapshot.answer(0, request, new Port({ push: (effect) => void effects.push(effect) }, ROOT));
+    const [effect] = effects;
+    invariant(
+      effect?.type === "send" && effect.message instanceof StatePages,
+      "a request for existing nodes",
+    );
+    return effect.message;
   }
 }
 
-/** Pages with bytes that tell them apart. */
-export function pagesOf(count: number, length: number, from = 0): Uint8Array[] {
-  return Array.from({ length: count }, (_, index) => new Uint8Array(length).fill((from + index) % 251));
+/** Values with bytes that tell them apart. */
+export function valuesOf(count: number, length: number): Uint8Array[] {
+  return Array.from({ length: count }, (_, index) => new Uint8Array(length).fill(index % 251));
 }

@@ -2,7 +2,7 @@ import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
-import type { Snapshot } from "@destiny/core/replica/checkpoints/transfer/snapshots";
+import type { TreeSnapshot } from "@destiny/core/replica/checkpoints/transfer/tree-snapshot";
 import {
   createExecutionState,
   type ExecutionState,
@@ -125,7 +125,7 @@ export class Stage {
   }
 
   /** Takes a checkpoint. */
-  checkpoint(): { readonly root: string; readonly pages: Uint8Array[]; readonly snapshot: Snapshot } {
+  checkpoint(): { readonly root: string; readonly pages: Uint8Array[]; readonly snapshot: TreeSnapshot } {
     const taken = present(
       this.#form.take(new Uint8Array(0)).advance(Number.POSITIVE_INFINITY),
       "a checkpoint",

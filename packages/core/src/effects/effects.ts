@@ -8,7 +8,6 @@ import type { ApprovedChange } from "../wire/members/change.ts";
 import type { Handover } from "../wire/members/handover.ts";
 import type { Roster } from "../wire/members/roster.ts";
 import type { Message } from "../wire/peers/messages.ts";
-import type { Piece } from "../wire/peers/state-transfer.ts";
 import type { CounterValue } from "../wire/statement.ts";
 
 /**
@@ -44,7 +43,6 @@ export type Effect =
    */
   | { readonly type: "answer"; readonly deliver: () => void }
   | { readonly type: "serve-history"; readonly request: HistoryRequest }
-  | { readonly type: "serve-state"; readonly request: StateRequest }
   | { readonly type: "save-checkpoint"; readonly checkpoint: SavedCheckpoint }
   | { readonly type: "retire"; readonly watermarks: readonly Watermark[] }
   /** Gives the driver the roster's keys, so that it can verify messages of the roster's configurations. */
@@ -125,15 +123,6 @@ export interface HistoryRequest {
   readonly values?: boolean;
 }
 
-/** A peer's request for pieces of a saved checkpoint. No answer is sent if the checkpoint is not on disk. */
-export interface StateRequest {
-  readonly to: ReplicaId;
-  readonly seq: SequenceNumber;
-  /** The requester's id for this request, which the answer repeats. */
-  readonly ticket: number;
-  readonly pieces: readonly Piece[];
-}
-
 /** A low watermark. Slots up to `seq` may be dropped from memory, and from disk once history is too large. */
 export interface Watermark {
   readonly instance: InstanceId;
@@ -145,7 +134,7 @@ export interface SavedCheckpoint {
   readonly seq: SequenceNumber;
   readonly pages: readonly { readonly index: number; readonly bytes: Uint8Array }[];
   readonly pageCount: number;
-  /** Present if the state is a tree. The nodes are already written; this field says which may be deleted. */
+  /** The tree's nodes are already written; this field says which may be deleted. */
   readonly nodes?: SavedNodes;
   /** Earlier checkpoints that must stay readable because peers may fetch them. The others may be deleted. */
   readonly kept: readonly SequenceNumber[];

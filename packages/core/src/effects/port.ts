@@ -3,7 +3,7 @@ import type { Misbehaviour } from "../kernel/misbehaviour.ts";
 import type { NodeStore } from "../state-tree/node-store.ts";
 import type { Claim } from "../wire/claim.ts";
 import type { Message } from "../wire/peers/messages.ts";
-import type { Effect, Share, StateRequest } from "./effects.ts";
+import type { Effect, Share } from "./effects.ts";
 
 /** The driver's ordered queue of effects. All instances of a replica share one outbox. */
 export interface Outbox {
@@ -71,11 +71,6 @@ export class Port {
       type: "serve-history",
       request: { instance: this.#instance, to, first, last, values },
     });
-  }
-
-  /** Asks the driver to send a peer the requested part of a checkpoint's state. */
-  serveState(request: StateRequest): void {
-    this.#outbox.push({ type: "serve-state", request });
   }
 
   /** Tells the driver that a peer has misbehaved. */

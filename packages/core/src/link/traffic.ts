@@ -97,7 +97,7 @@ function queuedTrafficOf(instance: InstanceId, message: Message, isBroadcast: bo
   // Such a message only passes on proofs or view changes.
   if (roles.length === 0 && contains !== undefined) return null;
   const isAnswer = !isBroadcast && (isProposal || roles.includes("answer"));
-  const isState = message.kind === MessageKind.StatePages || message.kind === MessageKind.StateDigests;
+  const isState = message.kind === MessageKind.StatePages || message.kind === MessageKind.StateDeclined;
   const names = namesOf(instance, message);
   const duplicateOf = isAnswer || message instanceof Forward ? (names[0] ?? null) : null;
   return {

@@ -48,7 +48,7 @@ import { Poll, PollAnswer } from "./peers/poll-messages.ts";
 import { CheckpointProof, CheckpointSig, Status } from "./peers/progress.ts";
 import { Challenge, Health, Reinstate, Rejoin } from "./peers/reinstatement.ts";
 import { ResultsAnswer, ResultsAsk } from "./peers/result-messages.ts";
-import { FetchNodes, FetchState, StateDigests, StatePages } from "./peers/state-transfer.ts";
+import { FetchNodes, StateDeclined, StatePages } from "./peers/state-transfer.ts";
 import { Complaint } from "./peers/suspicion.ts";
 import { fromDigest } from "./reader.ts";
 import * as statements from "./statement.ts";
@@ -166,15 +166,6 @@ describe("frames between replicas", () => {
     milestones: new Milestones({ asks: true, newest: [3, 0, 2 ** 48 - 1] }),
     status: new Status({ executed: 130, stable: 128, decided: [5, 6, 2 ** 48 - 1], views: [0, 7] }),
     assignRequest: assign,
-    fetchState: new FetchState({
-      seq: 128,
-      ticket: 7,
-      first: 1024,
-      pieces: [
-        { index: 3, offset: 0, length: 65_536 },
-        { index: 4, offset: 5, length: 2 },
-      ],
-    }),
     fetchNodes: new FetchNodes({
       seq: 128,
       ticket: 7,
@@ -184,14 +175,7 @@ describe("frames between replicas", () => {
       ],
     }),
     statePages: new StatePages({ seq: 128, ticket: 7, pieces: [bytes(3, 1), bytes(0, 0)] }),
-    stateDigests: new StateDigests({
-      seq: 128,
-      ticket: 7,
-      first: 0,
-      digests: [digest("page 0"), digest("page 1")],
-      path: [digest("a")],
-      shape: bytes(12, 2),
-    }),
+    stateDeclined: new StateDeclined({ seq: 128, ticket: 7 }),
     anchor,
     viewChange,
     newView,

@@ -291,15 +291,6 @@ export class Store {
     return this.#checkpoints.page(seq, index);
   }
 
-  /** Like {@link page}, but a page that cannot be read is reported and counts as absent. */
-  pageForPeer(seq: SequenceNumber, index: number): Uint8Array | undefined {
-    try {
-      return this.page(seq, index);
-    } catch (error) {
-      return void this.#parts.health.reportDamage(dataPath(this.#options.dir), error);
-    }
-  }
-
   /**
    * The live records of the wanted kinds, by default the messages, in key order.
    * @throws DamagedRecordError at a record whose checksum does not match

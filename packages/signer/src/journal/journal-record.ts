@@ -6,8 +6,8 @@ import type { Counter } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { BINDING_BYTES, type Binding, readBinding, writeBinding } from "../counters/binding.ts";
 import type { CounterEntry } from "../counters/request.ts";
-import { CONTENT_MARKER, checksumOf, contentSlots, encodeContent } from "../released/record-content.ts";
 import type { KeptRecord } from "./kept-records.ts";
+import { CONTENT_MARKER, checksumOf, contentSlots, encodeContent } from "./record-content.ts";
 
 /** Bytes of a record. A power of two below a disk sector, so that no record lies in two sectors. */
 export const RECORD_BYTES = 128;

@@ -2,7 +2,6 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { CounterEntry } from "../counters/request.ts";
-import { decodeContent } from "../released/record-content.ts";
 import {
   decodeHeader,
   decodeRecord,
@@ -13,6 +12,7 @@ import {
   slotsOfKept,
 } from "./journal-record.ts";
 import type { KeptRecord } from "./kept-records.ts";
+import { decodeContent } from "./record-content.ts";
 import type { JournalMark } from "./rollback-guard.ts";
 
 const ADVICE =

@@ -2,8 +2,6 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const TRANSFER = "packages/core/src/replica/checkpoints/transfer";
 const NEED = `${TRANSFER}/transfer-trigger.ts`;
-const GATHERING = "packages/core/src/replica/checkpoints/released/gathering.ts";
-const MANIFEST = "packages/core/src/replica/checkpoints/released/manifest.ts";
 const TREE_TRANSFER = `${TRANSFER}/tree-collecting.ts`;
 const TREE = "packages/core/src/state-tree/state-tree.ts";
 const HOT_NODES = "packages/core/src/state-tree/hot-nodes.ts";
@@ -45,22 +43,6 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: CHECKPOINTER,
     find: "this.#askForAnchor();",
     test: [UNSTABLE_TEST, "waits for an anchor"],
-  },
-  "page-unchecked": {
-    title: "installs pages that it has not compared with their digests",
-    source: "S10, installed state = certified state",
-    file: GATHERING,
-    find: "if (pageLeaf(index, bytes, this.#hash) !== digest) return false;",
-    test: ["packages/core/src/replica/checkpoints/released/gathering.test.ts", "a wrong page"],
-  },
-  "digests-unchecked": {
-    title: "believes a peer's list of page digests",
-    source: "S10, installed state = certified state",
-    file: MANIFEST,
-    find: "return rootFromPath(subtree, place, path, this.#hash) === this.anchor.proof.root;",
-    replace:
-      "return rootFromPath(subtree, place, path, this.#hash).length === this.anchor.proof.root.length;",
-    test: ["packages/core/src/replica/checkpoints/transfer/state-transfer.test.ts", "a liar is named"],
   },
   "node-unchecked": {
     title: "takes over parts of a state's tree that it has not compared with their digests",

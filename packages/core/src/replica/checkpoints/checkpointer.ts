@@ -3,7 +3,7 @@ import type { Jobs } from "../../effects/jobs.ts";
 import type { Port } from "../../effects/port.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
-import { invariant, present } from "../../kernel/invariant.ts";
+import { invariant } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer, Saved } from "../../ordering/orderer.ts";
@@ -14,18 +14,19 @@ import { FetchAnchor } from "../../wire/members/handover.ts";
 import { Anchor } from "../../wire/peers/anchor.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { CheckpointProof, CheckpointSig } from "../../wire/peers/progress.ts";
-import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/peers/state-transfer.ts";
+import { FetchNodes, StateDeclined, StatePages } from "../../wire/peers/state-transfer.ts";
+import type { Hash } from "../../wire/value.ts";
 import type { HistoryObserver } from "../base/history-observer.ts";
+import type { StateParts } from "../execution/execution-state.ts";
 import { Anchors } from "./anchors.ts";
 import { Checkpoints } from "./checkpoints.ts";
-import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./forms/state-form.ts";
-import { isTreeOnDisk, TreeForm } from "./forms/tree-form.ts";
+import type { OlderCheckpoint, TakenState, Taking } from "./forms/taken-state.ts";
+import { TreeForm } from "./forms/tree-form.ts";
 import { type ProvenEntry, proveEntry } from "./proven-entry.ts";
-import { StateForms, type StateFormsOptions } from "./state-forms.ts";
-import type { Collecting } from "./transfer/collecting.ts";
 import { Snapshots, UNSTABLE_MAX } from "./transfer/snapshots.ts";
 import { StateTransfer, type TransferProgress } from "./transfer/state-transfer.ts";
 import { TransferTrigger } from "./transfer/transfer-trigger.ts";
+import type { TreeCollecting } from "./transfer/tree-collecting.ts";
 import { TransferBase } from "./transfer-base.ts";
 
 /**
@@ -40,7 +41,10 @@ const SMALL_QUEUE_BYTES = 16_384;
 /** Delay until the next slice, unless another event comes first. */
 const SLICE_DELAY = 1_000;
 
-export interface CheckpointerOptions extends StateFormsOptions {
+export interface CheckpointerOptions extends StateParts {
+  readonly hash: Hash;
+  /** The slot of this epoch in which the epoch has ended, or infinity. */
+  readonly finalSeq: () => SequenceNumber;
   readonly self: ReplicaId;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
@@ -90,7 +94,7 @@ interface PendingCheckpoint {
 export class Checkpointer {
   readonly #options: CheckpointerOptions;
   readonly #nodes: HotNodes;
-  readonly #forms: StateForms;
+  readonly #form: TreeForm;
   #pending: PendingCheckpoint | null = null;
   #isTimerSet = false;
   #isBusy = false;
@@ -110,8 +114,8 @@ export class Checkpointer {
     const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard, transit } = options;
     this.#options = options;
     this.#nodes = new HotNodes(hash, options.nodes);
-    this.#forms = new StateForms(this.#nodes, options);
-    this.#base = new TransferBase({ hash, store: options.nodes, nodes: this.#nodes, forms: this.#forms });
+    this.#form = new TreeForm(this.#nodes, options);
+    this.#base = new TransferBase({ hash, store: options.nodes, nodes: this.#nodes, form: this.#form });
     this.#anchors = new Anchors(port, hash);
     const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);
     const { orderWindow: window, checkpointPeriod: period } = parameters;
@@ -150,10 +154,7 @@ export class Checkpointer {
    * saved.
    */
   get finalState(): Digest | null {
-    const form = this.#forms.current;
-    return this.#isFinal(this.#checkpoint.seq) && form instanceof TreeForm
-      ? (form.saved?.digest ?? null)
-      : null;
+    return this.#isFinal(this.#checkpoint.seq) ? (this.#form.saved?.digest ?? null) : null;
   }
 
   get cache(): CacheUsage {
@@ -174,7 +175,7 @@ export class Checkpointer {
     return this.#transfer.isMoving;
   }
 
-  /** Proves a key's value at the newest stable checkpoint; null if that state is no map in a local tree. */
+  /** Proves a key's value at the newest stable checkpoint; null if that state is no map, or is not here. */
   prove(key: Uint8Array): ProvenEntry | null {
     const { service } = this.#options;
     const anchor = this.#anchors.newest;
@@ -221,9 +222,8 @@ export class Checkpointer {
     this.#isBusy = true;
     this.#hashSlice(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
     this.#options.history?.onCheckpoint(seq, part);
-    const form = this.#forms.at(seq);
-    if (form instanceof TreeForm) form.forget(this.#base.takeOrphanIds());
-    this.#pending = { seq, part, taking: form.take(part) };
+    this.#form.forget(this.#base.takeOrphanIds());
+    this.#pending = { seq, part, taking: this.#form.take(part) };
     this.#hashSlice(SLICE_BYTES);
   }
 
@@ -239,12 +239,8 @@ export class Checkpointer {
 
   /** Loads the saved state, directly after construction. Throws DecodeError if the state is invalid. */
   restore({ seq, pages, older = [] }: RestoredCheckpoint): void {
-    const isFlat = !(this.#forms.current instanceof TreeForm || isTreeOnDisk(pages));
-    const { part, taken } = isFlat ? this.#restoreFlat(seq, pages) : this.#forms.restoreTree(seq, pages);
-    for (const each of isFlat && this.#forms.isTree(seq) ? [] : older) {
-      const form = this.#forms.isTree(each.seq) ? this.#forms.current : this.#forms.flat();
-      this.#snapshots.onSaved(each.seq, form.olderSnapshot(each, pages));
-    }
+    const { part, taken } = this.#form.restore(pages);
+    for (const each of older) this.#snapshots.onSaved(each.seq, this.#form.olderSnapshot(each, pages));
     this.#snapshots.onSaved(seq, taken.snapshot);
     // The checkpoint at slot 0 is the previous epoch's final state. Its orderer's part is void in this epoch.
     if (seq === 0) return;
@@ -255,7 +251,6 @@ export class Checkpointer {
 
   /** Restores an anchor from this replica's log. */
   recover(anchor: Anchor): void {
-    this.#forms.check(anchor);
     this.#anchors.recover(anchor);
   }
 
@@ -273,9 +268,8 @@ export class Checkpointer {
     if (message instanceof Anchor) this.#onAnchor(from, message);
     else if (message instanceof CheckpointSig) this.#checkpoints.onCheckpointSig(from, message);
     else if (message instanceof CheckpointProof) this.#checkpoints.onCheckpointProof(message);
-    else if (message instanceof FetchState || message instanceof FetchNodes)
-      this.#snapshots.onFetch(from, message);
-    else if (message instanceof StateDigests || message instanceof StatePages)
+    else if (message instanceof FetchNodes) this.#snapshots.onFetch(from, message);
+    else if (message instanceof StateDeclined || message instanceof StatePages)
       this.#transfer.onAnswer(from, message);
     else return false;
     return true;
@@ -312,8 +306,7 @@ export class Checkpointer {
     const { orderer, transit } = this.#options;
     this.#nodes.check();
     this.#nodes.reuseEvicted();
-    this.#forms.prepare(orderer().executed, EARLY_WRITE_BYTES);
-    if (this.#pending === null) this.#forms.current.writeEarly(EARLY_WRITE_BYTES);
+    if (this.#pending === null) this.#form.writeEarly(EARLY_WRITE_BYTES);
     else this.#hashSlice(SLICE_BYTES);
     for (let coverage = this.#anchors.takeCoverage(); coverage; coverage = this.#anchors.takeCoverage()) {
       this.#retireLog(orderer().stabilise(coverage.anchor, coverage.part));
@@ -321,7 +314,7 @@ export class Checkpointer {
     }
     const { executed } = orderer();
     const isBehind = this.#anchors.stable > executed;
-    this.#isBusy = isBehind || this.#pending !== null || this.#forms.isWriting;
+    this.#isBusy = isBehind || this.#pending !== null || this.#form.isWritingEarly;
     if (isBehind && this.#trigger.isUrgent(executed, this.#anchors.newest)) this.#transfer.start();
     if (transit === undefined) return;
     if (transit.missedBytes.size > 0) this.#weighReplay(executed);
@@ -341,21 +334,8 @@ export class Checkpointer {
   }
 
   #weighReplay(executed: SequenceNumber): void {
-    const form = this.#forms.current;
-    if (form instanceof TreeForm && !this.#transfer.active)
-      this.#trigger.weigh(executed, this.#anchors.stable, form.saved?.length ?? 0);
-  }
-
-  /** Restores numbered pages, and converts them to a tree if `treeFrom` was since set at or below `seq`. */
-  #restoreFlat(seq: SequenceNumber, pages: readonly Uint8Array[]): RestoredState {
-    const restored = this.#forms.current.restore(pages);
-    if (!this.#forms.isTree(seq)) return restored;
-    const taken = present(
-      this.#forms.at(seq).take(restored.part).advance(Number.POSITIVE_INFINITY),
-      "all of it",
-    );
-    this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...taken.saved, kept: [] } });
-    return { part: restored.part, taken };
+    if (!this.#transfer.active)
+      this.#trigger.weigh(executed, this.#anchors.stable, this.#form.saved?.length ?? 0);
   }
 
   #hashSlice(bytes: number): void {
@@ -371,7 +351,7 @@ export class Checkpointer {
   }
 
   #isFinal(seq: SequenceNumber): boolean {
-    return seq >= (this.#options.finalSeq?.() ?? Number.POSITIVE_INFINITY);
+    return seq >= this.#options.finalSeq();
   }
 
   #setTimer(): void {
@@ -399,10 +379,10 @@ export class Checkpointer {
    * The state is saved atomically before any record that depends on it: a crash leaves the old state or the
    * new one.
    */
-  #install(anchor: Anchor, collected: Collecting): void {
+  #install(anchor: Anchor, collected: TreeCollecting): void {
     const { seq, proof, part } = anchor;
     this.#pending = null;
-    const taken = this.#forms.install(anchor, collected);
+    const taken = this.#form.install(anchor, collected);
     invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
     this.#options.history?.onInstalled(seq);
     this.#save(seq, taken, true);

@@ -11,8 +11,7 @@ import { DecodeError, Reader } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { Part, partKey } from "../state/tree/tree-parts.ts";
-import type { Snapshot } from "./transfer/snapshots.ts";
-import { TreeSnapshot } from "./transfer/tree-snapshot.ts";
+import type { TreeSnapshot } from "./transfer/tree-snapshot.ts";
 
 /** Upper bound on the number of branches between the root and a page. */
 const BRANCHES_MAX = 64;
@@ -34,16 +33,16 @@ export interface ProvenEntry {
 }
 
 /**
- * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing or not a tree,
- * or was taken between the steps of a command.
+ * Proves the service's value for a key at a stable checkpoint; null if the snapshot is missing, or was
+ * taken between the steps of a command.
  */
 export function proveEntry(
   key: Uint8Array,
   anchor: Anchor,
-  snapshot: Snapshot | null,
+  snapshot: TreeSnapshot | null,
   { hash, traits }: { readonly hash: Hash; readonly traits?: ServiceTraits },
 ): ProvenEntry | null {
-  if (!(snapshot instanceof TreeSnapshot)) return null;
+  if (snapshot === null) return null;
   const mark = traits?.steps && partKey(Part.Map, traits.steps.unfinishedKey);
   if (mark && findEntry(snapshot.prove(mark).page, mark) >= 0) return null;
   const part = pageLeaf(0, anchor.part, hash);

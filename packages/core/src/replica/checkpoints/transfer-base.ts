@@ -4,9 +4,7 @@ import type { Branch } from "../../state-tree/node.ts";
 import type { NodeStore } from "../../state-tree/node-store.ts";
 import type { Anchor } from "../../wire/peers/anchor.ts";
 import type { Hash } from "../../wire/value.ts";
-import { TreeForm } from "./forms/tree-form.ts";
-import type { StateForms } from "./state-forms.ts";
-import type { Collecting } from "./transfer/collecting.ts";
+import type { TreeForm } from "./forms/tree-form.ts";
 import { indexLeft } from "./transfer/left-nodes.ts";
 import { TreeCollecting } from "./transfer/tree-collecting.ts";
 
@@ -14,7 +12,7 @@ interface TransferBaseOptions {
   readonly hash: Hash;
   readonly store: NodeStore;
   readonly nodes: HotNodes;
-  readonly forms: StateForms;
+  readonly form: TreeForm;
 }
 
 /** The local nodes that a state transfer need not fetch: those of a checkpoint, and of earlier attempts. */
@@ -35,15 +33,10 @@ export class TransferBase {
     return this.#checkpoint?.seq ?? null;
   }
 
-  /**
-   * Prepares to fetch an anchor's state. `seq` is the slot of the newest local checkpoint. The local form is
-   * not switched yet, as execution continues.
-   */
-  collect(anchor: Anchor, before: Collecting | null, seq: SequenceNumber): Collecting {
-    const { hash, store, nodes, forms } = this.#options;
-    const form = forms.current;
-    if (before === null) this.#checkpoint = { seq, root: form instanceof TreeForm ? form.saved : null };
-    if (!(form instanceof TreeForm || forms.isTreeAt(anchor))) return form.collect(anchor, before);
+  /** Prepares to fetch an anchor's state. `seq` is the slot of the newest local checkpoint. */
+  collect(anchor: Anchor, before: TreeCollecting | null, seq: SequenceNumber): TreeCollecting {
+    const { hash, store, nodes, form } = this.#options;
+    if (before === null) this.#checkpoint = { seq, root: form.saved };
     const ids = this.takeOrphanIds();
     const left = { ids, found: indexLeft(store, ids, hash) };
     return new TreeCollecting({ anchor, before, nodes, own: this.#checkpoint?.root ?? null, left });

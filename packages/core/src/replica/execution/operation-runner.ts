@@ -50,7 +50,8 @@ export interface OperationRunnerOptions extends InvocationOptions {
   readonly users?: UserTable | undefined;
   /**
    * Whether a failed command's reply includes the message that the service threw. Must be equal at all
-   * replicas, because replies are part of the replicated state.
+   * replicas, because replies are part of the replicated state. Only simulations leave it out, whose model of the
+   * store knows no messages.
    */
   readonly explainsFailures?: boolean | undefined;
   /** Called after each run of a command or query. Must neither throw nor change anything that it gets. */

@@ -24,13 +24,12 @@ import { Forward } from "../../wire/peers/forward.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { Milestones } from "../../wire/peers/milestones.ts";
 import { CheckpointProof } from "../../wire/peers/progress.ts";
-import { FetchNodes, StateDigests, StatePages } from "../../wire/peers/state-transfer.ts";
+import { FetchNodes, StateDeclined, StatePages } from "../../wire/peers/state-transfer.ts";
 import type { Hash } from "../../wire/value.ts";
 import type { MemoryOrigin } from "../base/memory-check.ts";
 import { STATUS_TIMER, TRANSFER_TIMER } from "../base/root-timers.ts";
 import type { RestoredCheckpoint } from "../checkpoints/checkpointer.ts";
 import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../checkpoints/forms/tree-form.ts";
-import type { Collecting } from "../checkpoints/transfer/collecting.ts";
 import { indexLeft } from "../checkpoints/transfer/left-nodes.ts";
 import { Snapshots } from "../checkpoints/transfer/snapshots.ts";
 import { StateTransfer, type TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
@@ -137,7 +136,7 @@ export class Learner implements Driven {
       newest: () => this.#newest,
       isBehind: () => this.#store.isBehind,
       collect: (anchor, before) => this.#startCollecting(anchor, before),
-      install: (anchor, collected) => this.#install(anchor, collected as TreeCollecting),
+      install: (anchor, collected) => this.#install(anchor, collected),
     });
   }
 
@@ -159,7 +158,7 @@ export class Learner implements Driven {
   checks(instance: InstanceId, message: Message): readonly Check[] | null {
     if (instance !== ROOT) return null;
     if (message instanceof Anchor) return [anchorCheck(this.#options.faults, message)];
-    return [FetchNodes, StatePages, StateDigests, Milestones].some((kind) => message instanceof kind)
+    return [FetchNodes, StatePages, StateDeclined, Milestones].some((kind) => message instanceof kind)
       ? []
       : null;
   }
@@ -167,7 +166,7 @@ export class Learner implements Driven {
   receive(from: ReplicaId, _instance: InstanceId, message: Message): void {
     if (message instanceof Anchor) this.#onAnchor(from, message);
     else if (message instanceof FetchNodes) this.#onFetch(from, message);
-    else if (message instanceof StatePages || message instanceof StateDigests)
+    else if (message instanceof StatePages || message instanceof StateDeclined)
       this.#transfer.onAnswer(from, message);
     // A member that has started signs nothing until enough peers have answered its request for milestones.
     else if (message instanceof Milestones && message.asks && from < this.#options.faults.n)
@@ -227,7 +226,7 @@ export class Learner implements Driven {
   #onAnchor(from: ReplicaId, anchor: Anchor): void {
     if (openAnchor(anchor, this.#options.hash) === null)
       return this.#port.report(from, Misbehaviour.BadCertificate);
-    if (anchor.pageCount === TREE_LEAVES && anchor.seq > (this.#newest?.seq ?? 0)) this.#newest = anchor;
+    if (anchor.seq > (this.#newest?.seq ?? 0)) this.#newest = anchor;
   }
 
   #proceed(): void {
@@ -258,7 +257,7 @@ export class Learner implements Driven {
     this.#options.outbox.push({ type: "epoch", news });
   }
 
-  #startCollecting(anchor: Anchor, before: Collecting | null): Collecting {
+  #startCollecting(anchor: Anchor, before: TreeCollecting | null): TreeCollecting {
     const ids = this.#orphanIds;
     this.#orphanIds = [];
     if (before === null) this.#statusPeriods = 0;
@@ -301,7 +300,7 @@ function firstAnchor(state: Digest): Anchor {
   return new Anchor({ proof, part: NO_BYTES, pageCount: TREE_LEAVES, path: [state] });
 }
 
-/** The root of a saved checkpoint's tree; null if the checkpoint is in the flat form. */
+/** The root of a saved checkpoint's tree; null for a flat state, which a member that has missed its end may still have. */
 function rootOf({ pages }: RestoredCheckpoint, nodes: HotNodes): Branch | null {
   const [, record] = pages;
   return record !== undefined && isTreeOnDisk(pages) ? nodes.rootAt(rootIn(record)) : null;

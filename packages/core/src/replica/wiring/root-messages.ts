@@ -12,7 +12,7 @@ import { ExecProof, ExecSig, type Message } from "../../wire/peers/messages.ts";
 import { Milestones } from "../../wire/peers/milestones.ts";
 import { CheckpointProof, CheckpointSig, Status } from "../../wire/peers/progress.ts";
 import { ResultsAnswer, ResultsAsk } from "../../wire/peers/result-messages.ts";
-import { FetchNodes, FetchState, StateDigests, StatePages } from "../../wire/peers/state-transfer.ts";
+import { FetchNodes, StateDeclined, StatePages } from "../../wire/peers/state-transfer.ts";
 import type { ClockWitness } from "../clock/clock-witness.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
 import type { TimedBatches } from "../intake/timed-batches.ts";
@@ -33,7 +33,7 @@ export interface RootHandlers {
 
 const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
   ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
-  ...[FetchState, FetchNodes, StatePages, StateDigests, ReadAsk, ReadFollow, ReadShare],
+  ...[FetchNodes, StatePages, StateDeclined, ReadAsk, ReadFollow, ReadShare],
   ...[HandoverShare, FetchAnchor, ResultsAsk, ResultsAnswer, ClockAsk],
 ]);
 

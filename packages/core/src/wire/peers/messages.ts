@@ -99,10 +99,9 @@ export const MessageKind = {
   HybsterCommit: 80,
   /** Hybster: the transferable proof of a decision: the certificates of the primary and of enough backups. */
   HybsterCertificate: 81,
-  /** The messages of state transfer have the numbers 48 to 55. */
-  FetchState: 48,
+  /** The messages of state transfer have the numbers 49 to 55. 48 asked for pages of a flat state. */
   StatePages: 49,
-  StateDigests: 50,
+  StateDeclined: 50,
   FetchNodes: 51,
   /** In the log only: the key tables of all configurations. */
   Roster: 56,

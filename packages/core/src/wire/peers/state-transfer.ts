@@ -1,58 +1,15 @@
 import { DIGEST_BYTES, type Digest, type SequenceNumber } from "../../kernel/ids.ts";
-import { bytes, checked, digest, type Field, list, record, u32, u48 } from "../fields.ts";
+import { codecOf, type Field, list, u32, u48 } from "../fields.ts";
 import { LIMITS } from "../limits.ts";
-import { PATH_MAX } from "../merkle.ts";
 import { DecodeError } from "../reader.ts";
 import { type MessageClass, messageClass } from "./message-class.ts";
 import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 
-/** The maximum total size of the pieces of pages that one request asks for: 512 KiB. */
-export const CHUNK_BYTES_MAX = 524_288;
 /** The maximum total size of the state tree's nodes that one request asks for: 1 MiB. */
 export const NODES_BYTES_MAX = 1_048_576;
-/** The maximum number of pieces of pages, or of nodes, that one request asks for. */
+/** The maximum number of nodes that one request asks for. */
 export const PIECES_MAX = 1024;
-/**
- * The maximum number of page digests in one answer. It is a power of two, so that the digests form a Merkle
- * subtree.
- */
-export const DIGESTS_MAX = 1024;
-/** Maximum number of pages of a transferable state, so that the list of their lengths fits into a frame. */
-export const PAGES_MAX = 524_288;
-const SHAPE_BYTES_MAX = 4 + 4 * PAGES_MAX;
-
-/** A run of bytes of one page. */
-export interface Piece {
-  readonly index: number;
-  readonly offset: number;
-  readonly length: number;
-}
-
-const PIECES = checked(
-  list(record<Piece>({ index: u32, offset: u32, length: u32 }), PIECES_MAX, 12),
-  (pieces) => pieces.reduce((sum, { length }) => sum + length, 0) <= CHUNK_BYTES_MAX,
-  "more of a state than one request may ask for",
-);
-
-/**
- * Asks for the replicated state after `seq`: for pieces of its pages, or for page digests if it names no
- * piece.
- */
-export interface FetchState extends Message {
-  readonly seq: SequenceNumber;
-  /** The requester's id for this request, which the answer repeats. */
-  readonly ticket: number;
-  /** The first page whose digest is asked for: a multiple of {@link DIGESTS_MAX}. */
-  readonly first: number;
-  readonly pieces: readonly Piece[];
-}
-export const FetchState: MessageClass<FetchState> = messageClass("FetchState", MessageKind.FetchState, {
-  seq: u48,
-  ticket: u32,
-  first: u32,
-  pieces: PIECES,
-});
 
 /** The position of a node in the state tree: the first `depth` bits of a path. */
 export interface NodePlace {
@@ -95,8 +52,8 @@ const CONTENTS: Field<readonly Uint8Array[]> = {
 };
 
 /**
- * The requested pieces, in the order of the request. They carry no proof, because the receiver already knows
- * the digests of their pages. Decoded pieces are views into the frame, so retaining one piece keeps the whole
+ * The requested nodes, in the order of the request. They carry no proof, because the receiver already knows
+ * their digests. Decoded pieces are views into the frame, so retaining one piece keeps the whole
  * frame in memory.
  */
 export interface StatePages extends Message {
@@ -119,35 +76,33 @@ export const StatePages: MessageClass<StatePages> = messageClass<Omit<StatePages
   },
 );
 
-/**
- * Digests of consecutive pages, with the Merkle path from their subtree to the certified root. An empty list
- * of digests means that the sender does not have this state.
- */
-export interface StateDigests extends Message {
+/** Answers a {@link FetchNodes} for a state that the sender does not have. */
+export class StateDeclined implements Message {
+  readonly kind: MessageKind = MessageKind.StateDeclined;
   readonly seq: SequenceNumber;
   readonly ticket: number;
-  readonly first: number;
-  readonly digests: readonly Digest[];
-  readonly path: readonly Digest[];
-  /** The page that lists the number and the lengths of the pages. It is sent only with the first digests. */
-  readonly shape: Uint8Array;
+
+  constructor({ seq, ticket }: Omit<StateDeclined, "kind">) {
+    this.seq = seq;
+    this.ticket = ticket;
+  }
 }
-export const StateDigests: MessageClass<StateDigests> = messageClass(
-  "StateDigests",
-  MessageKind.StateDigests,
-  {
-    seq: u48,
-    ticket: u32,
-    first: u32,
-    digests: list(digest, DIGESTS_MAX, DIGEST_BYTES),
-    path: list(digest, PATH_MAX, DIGEST_BYTES),
-    shape: bytes(SHAPE_BYTES_MAX),
+
+/** A refusal ends with these unused bytes. */
+const PADDING = new Uint8Array(16);
+
+const DECLINED: Field<StateDeclined> = {
+  write: ({ seq, ticket }, out) => void out.u48(seq).u32(ticket).raw(PADDING),
+  read(input) {
+    const declined = new StateDeclined({ seq: input.u48(), ticket: input.u32() });
+    if (input.raw(PADDING.length).some((byte) => byte !== 0))
+      throw new DecodeError("padding that is not zero");
+    return declined;
   },
-);
+};
 
 export const STATE_TRANSFER_MESSAGES: MessageTable = {
-  [MessageKind.FetchState]: FetchState.entry,
   [MessageKind.FetchNodes]: FetchNodes.entry,
   [MessageKind.StatePages]: { ...StatePages.entry, roles: ["answer"] },
-  [MessageKind.StateDigests]: { ...StateDigests.entry, roles: ["answer"] },
+  [MessageKind.StateDeclined]: { name: "StateDeclined", ...codecOf(DECLINED), roles: ["answer"] },
 };

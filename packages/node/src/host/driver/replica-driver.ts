@@ -5,11 +5,9 @@ import type {
   Job,
   JobResult,
   LogRecord,
-  StateRequest,
 } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import { encodeFrame } from "@destiny/core/frames";
-import { type InstanceId, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
+import { type InstanceId, type ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { asError } from "@destiny/core/kernel/thrown";
 import { type Traffic, trafficOf } from "@destiny/core/link/traffic";
@@ -23,7 +21,6 @@ import type { Inquiry } from "@destiny/core/wire/clients/client-protocol";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { type AssignRequest, ExecProof, type Message, Proposal } from "@destiny/core/wire/peers/messages";
-import { StatePages } from "@destiny/core/wire/peers/state-transfer";
 import type { Hash } from "@destiny/core/wire/value";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { IN_PLACE, type JobThreads } from "@destiny/system/threads/job-threads";
@@ -37,7 +34,6 @@ import { FrameCache } from "./frames.ts";
 import { Ingress } from "./ingress.ts";
 import { JobRunner, type JobRunnerOptions } from "./jobs.ts";
 import { MessageLog } from "./message-log.ts";
-import { PageReader } from "./page-reader.ts";
 import { RequestIntake } from "./request-intake.ts";
 import { Timers } from "./timers.ts";
 import type { Verifier } from "./verifier.ts";
@@ -68,7 +64,6 @@ export type DriverStore = Pick<
   | "loadCheckpoint"
   | "records"
   | "range"
-  | "pageForPeer"
   | "nodes"
   | "retire"
 >;
@@ -127,7 +122,6 @@ export class ReplicaDriver<R extends Driven> {
   );
   readonly #frames: FrameCache = new FrameCache();
   readonly #log: MessageLog;
-  readonly #pages: PageReader;
   readonly #stopListeningToStore: () => void;
   readonly #effects: Effect[] = [];
   /** The event that is running, and those that have arisen since. Empty between steps. */
@@ -148,7 +142,6 @@ export class ReplicaDriver<R extends Driven> {
       this.#ingress.wake();
     });
     this.#log = new MessageLog(store, this.#frames, options.hash);
-    this.#pages = new PageReader(store);
     this.#timers = new Timers(
       (instance, timer) => this.#step(() => this.replica.expire(instance, timer)),
       () => this.#ingress.isBacklogged,
@@ -370,8 +363,6 @@ export class ReplicaDriver<R extends Driven> {
         return effect.deliver();
       case "serve-history":
         return this.#serveHistory(effect.request);
-      case "serve-state":
-        return this.#serveState(effect.request);
       case "epoch":
         return this.#options.onEpoch?.(effect.news);
       default:
@@ -388,15 +379,6 @@ export class ReplicaDriver<R extends Driven> {
   #serveHistory(request: HistoryRequest): void {
     for (const { frame, traffic } of this.#log.history(request))
       this.#options.links.send(request.to, frame, traffic);
-  }
-
-  #serveState(request: StateRequest): void {
-    const pieces = this.#pages.pieces(request);
-    if (pieces === null) return;
-    const { to, seq, ticket } = request;
-    const message = new StatePages({ seq, ticket, pieces });
-    const frame = encodeFrame(ROOT, message);
-    this.#options.links.send(to, frame, trafficOf(ROOT, message, frame.length, false));
   }
 
   #fail(error: Error): void {

@@ -9,9 +9,8 @@ import { CheckpointProof } from "../../../wire/peers/progress.ts";
 import type { StatePages } from "../../../wire/peers/state-transfer.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import { ClientTable } from "../../state/clients/client-table.ts";
-import type { Task } from "../transfer/collecting.ts";
-import { TreeCollecting } from "../transfer/tree-collecting.ts";
-import type { TakenState } from "./state-form.ts";
+import { type Task, TreeCollecting } from "../transfer/tree-collecting.ts";
+import type { TakenState } from "./taken-state.ts";
 import { TreeForm } from "./tree-form.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");

@@ -20,17 +20,15 @@ import {
   PagedPart,
   Part,
 } from "../../state/tree/tree-parts.ts";
-import type { Collecting } from "../transfer/collecting.ts";
-import type { Snapshot } from "../transfer/snapshots.ts";
-import { TreeCollecting } from "../transfer/tree-collecting.ts";
+import { decodeCertified, type TreeCollecting } from "../transfer/tree-collecting.ts";
 import { TreeSnapshot } from "../transfer/tree-snapshot.ts";
-import type { OlderCheckpoint, RestoredState, StateForm, TakenState, Taking } from "./state-form.ts";
+import type { OlderCheckpoint, RestoredState, TakenState, Taking } from "./taken-state.ts";
 
 /** A saved checkpoint has two pages: the orderer's part, and a record with the id of the tree's root. */
 const OWN_PAGES = 2;
-/** Leaves under a checkpoint's root: the orderer's part and the tree. The flat form has many more. */
+/** Leaves under a checkpoint's root: the orderer's part and the tree. Anchors of a flat state, which only a bridge runs, have many more. */
 export const TREE_LEAVES = 2;
-/** The first four bytes of page 1. In the flat form they hold the page count, which is never 0. */
+/** The first four bytes of page 1. A flat state's page 1 begins with its page count, which is never 0. */
 const TREE_MARK = 0;
 /**
  * Changed pages are written to the disk ahead of the next checkpoint once they exceed this size, 64 MiB, and a
@@ -44,23 +42,18 @@ const FREE_ROOM_SHARE = 1 / 3;
  */
 const SEALED_PER_CHANGED = 2;
 
-/** Entries copied per slice during the migration from the flat form: a few milliseconds of work. */
-const ENTRIES_PER_SLICE = 256;
-
 const KEY = new Scratch(512);
 
 /**
  * The state as a tree of small pages. The cost of hashing, saving and transferring a checkpoint is
  * proportional to the changes. A checkpoint's root covers two leaves: the orderer's part and the tree.
  */
-export class TreeForm implements StateForm {
+export class TreeForm {
   readonly #nodes: HotNodes;
   readonly #tree: StateTree;
   readonly #parts: readonly CopiedPart[];
   readonly #directParts: readonly DirectPart[];
   readonly #service: PagedState;
-  /** The part of the tree that holds the service's entries, if the service's state is a map. */
-  readonly #serviceEntries: PartEntries;
   /** The root of the tree at the newest checkpoint. */
   #checkpointRoot: Branch | null = null;
   /** Nodes that were replaced since the newest checkpoint. The next checkpoint lists them as dropped. */
@@ -72,32 +65,20 @@ export class TreeForm implements StateForm {
   /** The tree's `changedBytes` at the previous slice of sealing. */
   #changedAtSlice = 0;
 
-  /** With `isNext`, the state stays in the flat form until {@link begin} is called. */
-  constructor(nodes: HotNodes, { clients, epoch, service, direct = [], quota }: StateParts, isNext = false) {
+  constructor(nodes: HotNodes, { clients, epoch, service, direct = [], quota }: StateParts) {
     this.#nodes = nodes;
     this.#tree = new StateTree(nodes);
     this.#directParts = quota === undefined ? direct : [...direct, quota];
     this.#service = service;
-    this.#serviceEntries = new PartEntries(this.#tree, Part.Map);
-    quota?.attach(this.#tree, this.#serviceEntries);
+    const serviceEntries = new PartEntries(this.#tree, Part.Map);
+    quota?.attach(this.#tree, serviceEntries);
     const parts: CopiedPart[] = [
       new ClientPart(clients, this.#tree),
       new PagedPart(Part.Members, epoch, this.#tree),
     ];
     if (service.moveInto === undefined) parts.push(new PagedPart(Part.Pages, service, this.#tree));
     this.#parts = parts;
-    if (!isNext) this.begin();
-  }
-
-  /** Copies a slice of the service's entries into the tree before the switch, so that the switch is short. */
-  prepare(bytes: number): void {
-    this.#service.copyInto?.(this.#serviceEntries, ENTRIES_PER_SLICE);
-    this.writeEarly(bytes);
-  }
-
-  /** Switches the service to keeping its entries in the tree. */
-  begin(): void {
-    this.#service.moveInto?.(this.#serviceEntries);
+    service.moveInto?.(serviceEntries);
     this.#openDirectParts();
   }
 
@@ -106,6 +87,7 @@ export class TreeForm implements StateForm {
     return this.#checkpointRoot;
   }
 
+  /** Begins a checkpoint of the current state and the given orderer's part. */
   take(part: Uint8Array): Taking {
     this.#earlyWrite = null;
     for (const each of this.#parts) each.copyToTree(this.#checkpointRoot === null);
@@ -146,6 +128,7 @@ export class TreeForm implements StateForm {
     this.#orphanIds = [...this.#orphanIds, ...ids];
   }
 
+  /** Loads a state from the disk. Throws `DecodeError` if the pages are invalid. */
   restore(pages: readonly Uint8Array[]): RestoredState {
     const [part, record] = pages;
     if (part === undefined || record === undefined || !isTreeOnDisk(pages))
@@ -155,19 +138,20 @@ export class TreeForm implements StateForm {
     return { part, taken: this.#takenState(part, root, { dropped: [] }) };
   }
 
-  olderSnapshot({ pages }: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot {
+  /** Serves an older checkpoint on the disk. `newest` has the restored one's pages. Throws `DecodeError`. */
+  olderSnapshot({ pages }: OlderCheckpoint, newest: readonly Uint8Array[]): TreeSnapshot {
     const [, record = newest[1]] = [...pages].map((page) => page ?? undefined);
     if (record === undefined) throw new DecodeError("a state that is no tree");
     return new TreeSnapshot(this.#nodes.rootAt(rootIn(record)), this.#nodes);
   }
 
-  install({ part }: Anchor, collected: Collecting): TakenState {
-    invariant(collected instanceof TreeCollecting, "the collected state must be a tree");
+  /** Installs a transferred state. */
+  install({ part }: Anchor, collected: TreeCollecting): TakenState {
     const { root } = collected;
     this.#earlyWrite = null;
     this.#replacedNodes = [];
     this.#orphanIds = [];
-    this.#adoptRoot(root);
+    decodeCertified(() => this.#adoptRoot(root));
     return this.#takenState(part, root, keepOnly(collected, this.#nodes));
   }
 
@@ -258,7 +242,7 @@ function keepOnly({ numbers, root }: TreeCollecting, nodes: HotNodes): Pick<Save
   return { dropped: [], only: numbers ?? idsBelow(nodes, root) };
 }
 
-/** Whether the pages of a saved checkpoint are in the tree form, and not in the flat form. */
+/** Whether the pages of a saved checkpoint name a tree. A flat state needs the bridge. */
 export function isTreeOnDisk([, record]: readonly Uint8Array[]): boolean {
   return record !== undefined && record.length >= 4 && new Reader(record).u32() === TREE_MARK;
 }

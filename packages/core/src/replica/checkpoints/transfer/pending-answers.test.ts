@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { ModelState, pagesOf } from "@destiny/testkit/state/model-state";
+import { ModelState } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
@@ -10,7 +10,7 @@ import { MemoryNodes } from "../../../state-tree/node-store.ts";
 import { Sealing } from "../../../state-tree/sealing.ts";
 import { StateTree } from "../../../state-tree/state-tree.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
-import { FetchNodes, type NodePlace, StateDigests, StatePages } from "../../../wire/peers/state-transfer.ts";
+import { FetchNodes, type NodePlace, StateDeclined, StatePages } from "../../../wire/peers/state-transfer.ts";
 import { PENDING_ANSWERS_MAX } from "./pending-answers.ts";
 import { Snapshots } from "./snapshots.ts";
 import { TreeSnapshot } from "./tree-snapshot.ts";
@@ -77,10 +77,10 @@ test("a request is declined if its checkpoint is dropped between two slices", ()
   stage.fetch(1, 1, 1_000);
   for (let period = 0; period < 10; period += 1) stage.snapshots.tick();
   stage.snapshots.onSaved(SEQ + 1, stage.snapshot);
-  stage.stable = new ModelState(digestOf, SEQ + 1, pagesOf(1, 1)).anchor;
+  stage.stable = new ModelState(digestOf, SEQ + 1, []).anchor;
   stage.snapshots.onSaved(SEQ + 2, stage.snapshot);
   stage.finish();
-  expect(stage.sent).toEqual([stage.stable, expect.any(StateDigests)]);
+  expect(stage.sent).toEqual([stage.stable, expect.any(StateDeclined)]);
 });
 
 test("a peer that asks for a node that does not exist is reported, also in a later slice", () => {

@@ -1,19 +1,17 @@
 import { hash } from "node:crypto";
-import { ModelState, pagesOf } from "@destiny/testkit/state/model-state";
+import { ModelState, valuesOf } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
 import { ROOT } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
-import { DIGESTS_MAX, FetchState, type Piece, StateDigests } from "../../../wire/peers/state-transfer.ts";
-import { FlatSnapshot } from "../released/flat-snapshot.ts";
-import { Manifest } from "../released/manifest.ts";
+import { FetchNodes, type NodePlace, StateDeclined, StatePages } from "../../../wire/peers/state-transfer.ts";
 import { REQUESTS_MAX, Snapshots } from "./snapshots.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
-const PIECE: Piece = { index: 2, offset: 0, length: 3 };
+const TREE_ROOT: NodePlace = { depth: 0, path: "" };
 
 /** A replica that takes checkpoints, and peers that ask for them. */
 class Stage {
@@ -27,24 +25,25 @@ class Stage {
     this.snapshots = new Snapshots({ port, newest: () => this.#newest });
   }
 
-  save(seq: number, state: ModelState = stateAt(seq)): readonly number[] {
+  save(seq: number): readonly number[] {
     this.#saved = seq;
-    return this.snapshots.onSaved(seq, new FlatSnapshot(state, digestOf));
+    return this.snapshots.onSaved(seq, STATE.snapshot);
   }
 
   stabilise(seq: number): void {
     this.#newest = stateAt(seq).anchor;
   }
 
-  fetch(from: number, seq: number, fields: { first?: number; pieces?: readonly Piece[] } = {}): Effect[] {
-    const { first = 0, pieces = [PIECE] } = fields;
-    this.snapshots.onFetch(from, new FetchState({ seq, ticket: 9, first, pieces }));
+  fetch(from: number, seq: number, places: readonly NodePlace[] = [TREE_ROOT]): Effect[] {
+    this.snapshots.onFetch(from, new FetchNodes({ seq, ticket: 9, places }));
     return this.#effects.splice(0);
   }
 
   /** Whether that checkpoint is served. */
   serves(from: number, seq: number): boolean {
-    return this.fetch(from, seq).some(({ type }) => type === "serve-state");
+    return this.fetch(from, seq).some(
+      (effect) => effect.type === "send" && effect.message instanceof StatePages,
+    );
   }
 
   /** Whether that checkpoint stays beside the next one that is saved. */
@@ -62,7 +61,8 @@ class Stage {
   }
 }
 
-const stateAt = (seq: number): ModelState => new ModelState(digestOf, seq, pagesOf(4, 10, seq));
+const stateAt = (seq: number): ModelState => new ModelState(digestOf, seq, valuesOf(4, 10));
+const STATE = stateAt(8);
 
 function onlyMessage(effects: readonly Effect[]): unknown {
   expect(effects).toHaveLength(1);
@@ -70,32 +70,11 @@ function onlyMessage(effects: readonly Effect[]): unknown {
   return effect?.type === "send" ? effect.message : effect;
 }
 
-test("digests are sent from memory, each subtree with its path, and pages are asked of the disk", () => {
-  const stage = new Stage();
-  const state = new ModelState(digestOf, 8, pagesOf(DIGESTS_MAX + 5, 3));
-  stage.save(8, state);
-  const manifest = new Manifest(state.anchor, digestOf);
-  for (const first of [0, DIGESTS_MAX]) {
-    const message = onlyMessage(stage.fetch(1, 8, { first, pieces: [] })) as StateDigests;
-    expect(message.ticket).toBe(9);
-    expect(manifest.add(message)).toBe(true);
-  }
-  expect(manifest.complete).toBe(true);
-  const request = { to: 1, seq: 8, ticket: 9, pieces: [PIECE] };
-  expect(stage.fetch(1, 8)).toEqual([{ type: "serve-state", request }]);
-});
-
-test("a request for bytes outside every page does not read the disk", () => {
+test("a request for a place without a node is reported", () => {
   const stage = new Stage();
   stage.save(8);
   const report = [{ type: "report", peer: 1, reason: Misbehaviour.NotForUs }];
-  for (const piece of [
-    { index: 6, offset: 0, length: 1 },
-    { index: 2, offset: 8, length: 3 },
-  ]) {
-    expect(stage.fetch(1, 8, { pieces: [PIECE, piece] })).toEqual(report);
-  }
-  for (const first of [1, DIGESTS_MAX]) expect(stage.fetch(1, 8, { first, pieces: [] })).toEqual(report);
+  expect(stage.fetch(1, 8, [TREE_ROOT, { depth: 32, path: "abcd" }])).toEqual(report);
 });
 
 test("the newest stable checkpoint and those that may become stable are kept until the next one is stable", () => {
@@ -172,11 +151,11 @@ test("a peer that asks for a missing checkpoint is offered an available one, whi
   const stage = new Stage();
   stage.save(8);
   const declined = stage.fetch(1, 4);
-  expect(onlyMessage(declined)).toMatchObject({ seq: 4, ticket: 9, digests: [] });
+  expect(onlyMessage(declined)).toEqual(new StateDeclined({ seq: 4, ticket: 9 }));
   stage.stabilise(8);
   const [anchor, none] = stage.fetch(1, 4).map((effect) => (effect.type === "send" ? effect.message : null));
   expect(anchor).toMatchObject({ seq: 8 });
-  expect(none).toBeInstanceOf(StateDigests);
+  expect(none).toBeInstanceOf(StateDeclined);
   for (let seq = 16; seq <= 48; seq += 8) {
     stage.save(seq);
     stage.stabilise(seq);

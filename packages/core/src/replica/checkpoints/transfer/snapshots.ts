@@ -3,8 +3,9 @@ import type { ReplicaId, SequenceNumber } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { PeerLinks } from "../../../kernel/peer-links.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
-import { type FetchNodes, type FetchState, StateDigests } from "../../../wire/peers/state-transfer.ts";
+import { type FetchNodes, StateDeclined } from "../../../wire/peers/state-transfer.ts";
 import { type Answering, PendingAnswers } from "./pending-answers.ts";
+import type { TreeSnapshot } from "./tree-snapshot.ts";
 
 /**
  * The maximum number of one peer's requests that are answered in one status period. That is at most 64 MiB of
@@ -25,25 +26,12 @@ const PINNED_PERIODS = 60;
  */
 const BYTES_PER_PERIOD = 1_048_576;
 
-/** From feature level 9, a replica executes nothing while this many of its checkpoints are not stable. */
+/** A replica executes nothing while this many of its checkpoints are not stable. */
 export const UNSTABLE_MAX = 5;
-
-/** A peer's request for a part of a state. */
-export type Request = FetchState | FetchNodes;
-
-/** A local checkpoint in the form in which it is served to peers. */
-export interface Snapshot {
-  /** Approximate size of the whole state. */
-  readonly bytes: number;
-  /** Answers a request. Returns false if the snapshot has no such part. */
-  answer(from: ReplicaId, request: Request, port: Port): boolean;
-  /** Like {@link answer}, and yields after each slice of the work. Absent if answers take little time. */
-  answerInSlices?(from: ReplicaId, request: Request, port: Port): Iterator<void, boolean>;
-}
 
 interface SavedSnapshot {
   readonly seq: SequenceNumber;
-  readonly snapshot: Snapshot;
+  readonly snapshot: TreeSnapshot;
 }
 
 /** A checkpoint that stays on the disk because peers are fetching it. */
@@ -91,7 +79,7 @@ export class Snapshots {
    */
   onSaved(
     seq: SequenceNumber,
-    snapshot: Snapshot,
+    snapshot: TreeSnapshot,
     base: SequenceNumber | null = null,
   ): readonly SequenceNumber[] {
     const kept = this.#worthKeeping();
@@ -109,11 +97,11 @@ export class Snapshots {
   }
 
   /** The snapshot of the checkpoint after slot `seq`; null if this replica does not hold that checkpoint. */
-  at(seq: SequenceNumber): Snapshot | null {
+  at(seq: SequenceNumber): TreeSnapshot | null {
     return this.#saved.get(seq)?.snapshot ?? null;
   }
 
-  onFetch(from: ReplicaId, request: Request): void {
+  onFetch(from: ReplicaId, request: FetchNodes): void {
     const requests = (this.#requests.get(from) ?? 0) + 1;
     this.#requests.set(from, requests);
     if (requests > REQUESTS_MAX) return this.#options.port.report(from, Misbehaviour.TooManyPulls);
@@ -121,7 +109,7 @@ export class Snapshots {
     if (held === undefined) return this.#decline(from, request);
     this.#pinFor(from, held);
     const { port } = this.#options;
-    const slices = this.#pendingAnswers && held.snapshot.answerInSlices?.(from, request, port);
+    const slices = this.#pendingAnswers && held.snapshot.answerInSlices(from, request, port);
     if (slices) this.#pendingAnswers?.start(from, this.#whileSaved(from, request, slices));
     else if (!held.snapshot.answer(from, request, port)) port.report(from, Misbehaviour.NotForUs);
   }
@@ -135,7 +123,7 @@ export class Snapshots {
    * Runs the slices of an answer. Declines the request if its checkpoint is dropped meanwhile, as the disk
    * then deletes the nodes.
    */
-  *#whileSaved(from: ReplicaId, request: Request, slices: Iterator<void, boolean>): Answering {
+  *#whileSaved(from: ReplicaId, request: FetchNodes, slices: Iterator<void, boolean>): Answering {
     const held = this.#saved.get(request.seq);
     let slice = slices.next();
     for (; slice.done !== true; slice = slices.next()) {
@@ -183,7 +171,7 @@ export class Snapshots {
    * Declines a request for a checkpoint that is not held. A newer stable checkpoint is offered instead, and
    * pinned if possible.
    */
-  #decline(from: ReplicaId, { seq, ticket }: Request): void {
+  #decline(from: ReplicaId, { seq, ticket }: FetchNodes): void {
     const { port, newest } = this.#options;
     const anchor = newest();
     if (anchor !== null && anchor.seq > seq) {
@@ -191,8 +179,7 @@ export class Snapshots {
       if (held !== undefined) this.#pinFor(from, held);
       port.send(from, anchor);
     }
-    const nothing = { digests: [], path: [], shape: new Uint8Array(0) };
-    port.send(from, new StateDigests({ seq, ticket, first: 0, ...nothing }));
+    port.send(from, new StateDeclined({ seq, ticket }));
   }
 
   #pinFor(from: ReplicaId, held: SavedSnapshot): void {

@@ -1,5 +1,5 @@
 import { hash } from "node:crypto";
-import { ModelState, pagesOf } from "@destiny/testkit/state/model-state";
+import { ModelState, valuesOf } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
@@ -8,9 +8,12 @@ import { ROOT } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import { UNMEASURED_LINKS } from "../../../kernel/peer-links.ts";
 import type { Transit } from "../../../kernel/transit.ts";
-import { DIGESTS_MAX, FetchState, StateDigests, StatePages } from "../../../wire/peers/state-transfer.ts";
-import { FlatCollecting } from "../released/flat-collecting.ts";
+import { HotNodes } from "../../../state-tree/hot-nodes.ts";
+import type { Branch } from "../../../state-tree/node.ts";
+import { MemoryNodes } from "../../../state-tree/node-store.ts";
+import { FetchNodes, StateDeclined, StatePages } from "../../../wire/peers/state-transfer.ts";
 import { StateTransfer } from "./state-transfer.ts";
+import { TreeCollecting } from "./tree-collecting.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
@@ -18,16 +21,18 @@ const TIMER = 4;
 
 interface Asked {
   readonly to: number;
-  readonly request: FetchState;
+  readonly request: FetchNodes;
 }
 
 /** A replica that fetches, with its peers played by the test. */
 class Stage {
   readonly transfer: StateTransfer;
-  readonly installed: { seq: number; pages: readonly string[] }[] = [];
+  readonly installed: { seq: number; tree: string | null }[] = [];
   newest: ModelState;
   executed = 0;
-  own: ModelState | null = null;
+  /** The last installed tree, whose nodes the next transfer reuses. */
+  #own: Branch | null = null;
+  readonly #nodes = new HotNodes(digestOf, new MemoryNodes());
   readonly #asked: Asked[] = [];
   readonly #accused: number[] = [];
 
@@ -43,15 +48,10 @@ class Stage {
       transit,
       executed: () => this.executed,
       newest: () => this.newest.anchor,
-      collect: (anchor, before) =>
-        new FlatCollecting({
-          anchor,
-          before,
-          hash: digestOf,
-          own: (index) => this.own?.pages[index] ?? null,
-        }),
+      collect: (anchor, before) => new TreeCollecting({ anchor, before, nodes: this.#nodes, own: this.#own }),
       install: ({ seq }, collected) => {
-        this.installed.push({ seq, pages: (collected as FlatCollecting).pages().map(digestOf) });
+        this.installed.push({ seq, tree: collected.root.digest });
+        this.#own = collected.root;
         this.executed = seq;
       },
     });
@@ -68,9 +68,7 @@ class Stage {
   }
 
   answer({ to, request }: Asked, state: ModelState = this.newest): void {
-    const { seq, ticket, first, pieces } = request;
-    if (pieces.length === 0) this.transfer.onAnswer(to, state.digests(ticket, first));
-    else this.transfer.onAnswer(to, new StatePages({ seq, ticket, pieces: state.pieces(pieces) }));
+    this.transfer.onAnswer(to, state.answer(request));
   }
 
   /** Answers whatever is asked, until nothing is. */
@@ -84,9 +82,7 @@ class Stage {
   }
 
   decline({ to, request }: Asked): void {
-    const { seq, ticket, first } = request;
-    const nothing = { digests: [], path: [], shape: new Uint8Array(0) };
-    this.transfer.onAnswer(to, new StateDigests({ seq, ticket, first, ...nothing }));
+    this.transfer.onAnswer(to, new StateDeclined(request));
   }
 
   ticks(count: number): void {
@@ -95,25 +91,21 @@ class Stage {
 
   expectInstalled(state: ModelState): void {
     expect(this.transfer.progress).toBeNull();
-    expect(this.installed.map(({ seq }) => seq)).toEqual([state.seq]);
-    const differing = state.pages.filter(
-      (bytes, index) => this.installed[0]?.pages[index] !== digestOf(bytes),
-    );
-    expect(differing).toHaveLength(0);
+    expect(this.installed.splice(0)).toEqual([{ seq: state.seq, tree: state.anchor.path[0] }]);
   }
 
   #onEffect(effect: Effect): void {
     if (effect.type === "report") {
       expect(effect.reason).toBe(Misbehaviour.WrongState);
       this.#accused.push(effect.peer);
-    } else if (effect.type === "send" && effect.message instanceof FetchState) {
+    } else if (effect.type === "send" && effect.message instanceof FetchNodes) {
       this.#asked.push({ to: effect.to, request: effect.message });
     }
   }
 }
 
-const small = new ModelState(digestOf, 8, pagesOf(6, 100));
-const large = new ModelState(digestOf, 8, pagesOf(2 * DIGESTS_MAX + 10, 2_000));
+const small = new ModelState(digestOf, 8, valuesOf(6, 100));
+const large = new ModelState(digestOf, 8, valuesOf(2_000, 2_000));
 
 test.each([
   ["small", small],
@@ -127,12 +119,15 @@ test.each([
   expect(stage.transfer.progress).toBeNull();
 });
 
-test("pages that the replica has are not fetched, and an equal state needs only digests", () => {
+test("nodes that the replica has are not fetched, and an equal state needs only its root", () => {
   const stage = new Stage(small);
-  stage.own = small;
+  stage.transfer.start();
+  stage.answerAll();
+  stage.expectInstalled(small);
+  stage.newest = new ModelState(digestOf, 16, small.values);
   stage.transfer.start();
   expect(stage.answerAll()).toBeLessThanOrEqual(3);
-  stage.expectInstalled(small);
+  stage.expectInstalled(stage.newest);
 });
 
 test("nothing is fetched that is not ahead of us, and the transfer ends when logs were quicker", () => {
@@ -157,7 +152,7 @@ test("several sources share a transfer, and pages that one withholds are request
   for (let round = 0; round < 400 && stage.transfer.active; round += 1) {
     for (const asked of stage.asked()) {
       sources.add(asked.to);
-      if (asked.to === 2 && asked.request.pieces.length > 0) silent += 1;
+      if (asked.to === 2 && asked.request.places[0]?.depth !== 0) silent += 1;
       else stage.answer(asked);
     }
     stage.transfer.renew();
@@ -172,8 +167,11 @@ test("a late answer is accepted, and an unrequested answer is not", () => {
   const stage = new Stage(small, 2);
   stage.transfer.start();
   const [first] = stage.asked() as [Asked];
-  stage.transfer.onAnswer(1, small.digests(first.request.ticket + 1));
-  stage.transfer.onAnswer(3, small.digests(first.request.ticket));
+  stage.transfer.onAnswer(
+    1,
+    small.answer(new FetchNodes({ ...first.request, ticket: first.request.ticket + 1 })),
+  );
+  stage.transfer.onAnswer(3, small.answer(first.request));
   expect(stage.asked()).toEqual([]);
   stage.ticks(6);
   stage.answer(first);
@@ -186,8 +184,7 @@ test("a liar is named, and not asked again while there is anybody else", () => {
   stage.transfer.start();
   const asked = stage.asked();
   const [liar] = asked as [Asked];
-  const digests = small.leaves.with(3, "x".repeat(32));
-  stage.transfer.onAnswer(liar.to, new StateDigests({ ...small.digests(liar.request.ticket), digests }));
+  stage.answer(liar, large);
   expect(stage.accused()).toEqual([liar.to]);
   for (const other of asked.slice(1)) stage.answer(other);
   const next = stage.asked();
@@ -207,21 +204,21 @@ test("if no source has the state, the transfer turns to a newer one and reuses t
   const stage = new Stage(large, 3);
   stage.transfer.start();
   for (const asked of stage.asked()) stage.answer(asked);
-  for (let round = 0; round < 2; round += 1) for (const asked of stage.asked()) stage.answer(asked);
-  const done = stage.transfer.progress?.pagesDone ?? 0;
-  expect(done).toBeGreaterThan(500);
-  const next = new ModelState(digestOf, 16, large.pages.slice(2).with(5, new Uint8Array(9)));
+  while ((stage.transfer.progress?.pagesDone ?? Number.NaN) < 500)
+    for (const asked of stage.asked().slice(0, 1)) stage.answer(asked);
+  const { pagesDone: done = 0, pages = 0 } = stage.transfer.progress ?? {};
+  const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(9)));
   stage.newest = next;
   for (const asked of stage.asked()) stage.decline(asked);
   expect(stage.transfer.progress?.seq).toBe(16);
   let pieces = 0;
   for (let asked = stage.asked(); asked.length > 0; asked = stage.asked()) {
     for (const each of asked) {
-      pieces += each.request.pieces.length;
+      pieces += each.request.places.length;
       stage.answer(each);
     }
   }
-  expect(pieces).toBeLessThan(large.pages.length - done + 50);
+  expect(pieces).toBeLessThan(pages - done + 400);
   stage.expectInstalled(next);
 });
 
@@ -229,7 +226,7 @@ test("as long as somebody has it, and sends of it, no newer one is aimed at", ()
   const stage = new Stage(large, 3);
   stage.transfer.start();
   for (const asked of stage.asked()) stage.answer(asked);
-  stage.newest = new ModelState(digestOf, 16, pagesOf(3, 5));
+  stage.newest = new ModelState(digestOf, 16, valuesOf(3, 5));
   for (let round = 0; round < 6; round += 1) {
     const asked = stage.asked();
     stage.ticks(3);
@@ -241,28 +238,28 @@ test("as long as somebody has it, and sends of it, no newer one is aimed at", ()
 });
 
 test("the timer runs while something is fetched, and only then", () => {
-  const stage = new Stage(small, 2);
   const effects: Effect[] = [];
   const port = new Port({ push: (effect) => void effects.push(effect) }, ROOT);
   const options = { self: 0, n: 2, port, timer: TIMER, delay: 7 };
+  const nodes = new HotNodes(digestOf, new MemoryNodes());
   let executed = 0;
   const transfer = new StateTransfer({
     ...options,
     executed: () => executed,
-    newest: () => stage.newest.anchor,
-    collect: (anchor, before) => new FlatCollecting({ anchor, before, hash: digestOf, own: () => null }),
+    newest: () => small.anchor,
+    collect: (anchor, before) => new TreeCollecting({ anchor, before, nodes, own: null }),
     install: ({ seq }) => {
       executed = seq;
     },
   });
   transfer.start();
-  const timers = (): Effect[] => effects.splice(0).filter(({ type }) => type.endsWith("timer"));
+  const timers = (): Effect[] => effects.filter(({ type }) => type.endsWith("timer"));
   expect(timers()).toEqual([{ type: "set-timer", instance: ROOT, timer: TIMER, delay: 7 }]);
   transfer.tick();
-  expect(timers()).toHaveLength(1);
-  transfer.onAnswer(1, small.digests(1));
-  transfer.onAnswer(1, new StatePages({ seq: 8, ticket: 2, pieces: small.pages.slice(2) }));
-  expect(timers()).toEqual([{ type: "cancel-timer", instance: ROOT, timer: TIMER }]);
+  expect(timers()).toHaveLength(2);
+  for (const effect of effects)
+    if (effect.type === "send") transfer.onAnswer(1, small.answer(effect.message as FetchNodes));
+  expect(timers().slice(2)).toEqual([{ type: "cancel-timer", instance: ROOT, timer: TIMER }]);
   expect(executed).toBe(8);
 });
 

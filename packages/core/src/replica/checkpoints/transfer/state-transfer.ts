@@ -4,9 +4,9 @@ import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import type { Transit } from "../../../kernel/transit.ts";
 import { Arrival } from "../../../kernel/transit-waits.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
-import { StateDigests, type StatePages } from "../../../wire/peers/state-transfer.ts";
-import type { Collecting, Task } from "./collecting.ts";
+import { StateDeclined, type StatePages } from "../../../wire/peers/state-transfer.ts";
 import { type Source, Sources } from "./sources.ts";
+import type { Task, TreeCollecting } from "./tree-collecting.ts";
 
 /** A late answer is still accepted for this many ticks after its deadline. */
 const LATE_TICKS_MAX = 200;
@@ -31,13 +31,13 @@ export interface StateTransferOptions {
   /** The newest stable checkpoint known. */
   readonly newest: () => Anchor | null;
   /** Begins the download of an anchor's state, reusing data from the superseded download `before`. */
-  readonly collect: (anchor: Anchor, before: Collecting | null) => Collecting;
+  readonly collect: (anchor: Anchor, before: TreeCollecting | null) => TreeCollecting;
   /** Whether the disk is behind with writing received data. Meanwhile, only opening requests are sent. */
   readonly isBehind?: () => boolean;
   /** Called when the downloaded data is no longer needed. */
-  readonly abandon?: (collecting: Collecting) => void;
+  readonly abandon?: (collecting: TreeCollecting) => void;
   /** Called to install the state once all of it has been received and verified against the anchor. */
-  readonly install: (anchor: Anchor, collected: Collecting) => void;
+  readonly install: (anchor: Anchor, collected: TreeCollecting) => void;
 }
 
 /** The progress of a transfer, for status reports. */
@@ -67,12 +67,12 @@ interface SentRequest {
 /** The state that is being fetched. */
 interface Target {
   readonly anchor: Anchor;
-  readonly collecting: Collecting;
+  readonly collecting: TreeCollecting;
 }
 
 /**
  * Fetches a certified state that is ahead of the local one (pbft.md 9; hybster.md 7; dqbft.md 5). A
- * `Collecting` lists the parts that differ and verifies the answers; `Sources` selects several peers to ask
+ * `TreeCollecting` lists the nodes that differ and verifies the answers; `Sources` selects several peers to ask
  * in parallel. The state is installed only when complete. If no peer has the state any more, the transfer
  * switches to a newer one and reuses the data already received.
  */
@@ -123,12 +123,11 @@ export class StateTransfer {
     this.#advance();
   }
 
-  onAnswer(from: ReplicaId, message: StateDigests | StatePages): void {
+  onAnswer(from: ReplicaId, message: StateDeclined | StatePages): void {
     const sent = this.#takeSentRequest(from, message);
     if (sent === null || this.#target === null) return;
     const { source, task } = sent;
-    const isDeclined = message instanceof StateDigests && message.digests.length === 0;
-    if (isDeclined) this.#onDeclined(sent);
+    if (message instanceof StateDeclined) this.#onDeclined(sent);
     else {
       const { culprit, next } = this.#target.collecting.take(task, message, from);
       if (culprit === null) this.#recordAnswer(sent);
@@ -192,7 +191,7 @@ export class StateTransfer {
     this.#options.port.setTimer(this.#options.timer, this.#options.delay);
   }
 
-  #setTarget(anchor: Anchor): Collecting {
+  #setTarget(anchor: Anchor): TreeCollecting {
     const collecting = this.#options.collect(anchor, this.#target?.collecting ?? null);
     this.#target = { anchor, collecting };
     this.#sentRequests.clear();
@@ -210,7 +209,7 @@ export class StateTransfer {
     this.#ask(this.#setTarget(newest));
   }
 
-  #ask(collecting: Collecting): void {
+  #ask(collecting: TreeCollecting): void {
     // Each new source first gets the opening request. The answer shows whether the source has the state, and
     // the request makes the source keep that state while it is fetched.
     for (const source of this.#sources.activate(this.#currentTick)) this.#send(source, collecting.opening);
@@ -218,7 +217,7 @@ export class StateTransfer {
     for (let ready = this.#sources.ready; ready.length > 0; ready = this.#sources.ready) {
       let asked = false;
       for (const source of ready) {
-        const task = this.#taskFor(source, collecting);
+        const task = this.#nextTask(collecting);
         if (task === null) continue;
         asked = true;
         this.#send(source, task);
@@ -227,15 +226,12 @@ export class StateTransfer {
     }
   }
 
-  #taskFor(source: Source, collecting: Collecting): Task | null {
+  #nextTask(collecting: TreeCollecting): Task | null {
     // Newest task first: a tree is then fetched depth first, which keeps the set of tasks small.
     for (const task of [...this.#tasks].reverse()) {
-      if (collecting.has(task))
-        this.#tasks.delete(task); // A late answer has completed the task.
-      else if (collecting.mayRequestFrom(task, source.id)) {
-        this.#tasks.delete(task);
-        return task;
-      }
+      this.#tasks.delete(task);
+      // A late answer may have completed the task.
+      if (!collecting.has(task)) return task;
     }
     return null;
   }
@@ -265,7 +261,7 @@ export class StateTransfer {
    * Removes and returns the request that a message answers, even if the answer is late. Null if there is no
    * such request or the source is excluded.
    */
-  #takeSentRequest(from: ReplicaId, { seq, ticket }: StateDigests | StatePages): SentRequest | null {
+  #takeSentRequest(from: ReplicaId, { seq, ticket }: StateDeclined | StatePages): SentRequest | null {
     const sent = this.#sentRequests.get(ticket);
     if (sent === undefined || sent.source.id !== from || seq !== this.#target?.anchor.seq) return null;
     this.#sentRequests.delete(ticket);
@@ -298,7 +294,6 @@ export class StateTransfer {
       sent.late = true;
       this.#queueTask(sent.task);
     }
-    for (const task of this.#target?.collecting.dropSource(source.id) ?? []) this.#queueTask(task);
   }
 
   #endTransfer(): void {

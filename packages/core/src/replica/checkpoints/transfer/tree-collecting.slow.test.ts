@@ -12,9 +12,8 @@ import { pagesOf, StateTree } from "../../../state-tree/state-tree.ts";
 import { Anchor } from "../../../wire/peers/anchor.ts";
 import type { Message } from "../../../wire/peers/messages.ts";
 import { CheckpointProof } from "../../../wire/peers/progress.ts";
-import { CHUNK_BYTES_MAX, FetchNodes, StateDigests, StatePages } from "../../../wire/peers/state-transfer.ts";
-import type { Collecting, Task } from "./collecting.ts";
-import { TreeCollecting } from "./tree-collecting.ts";
+import { FetchNodes, NODES_BYTES_MAX, StatePages } from "../../../wire/peers/state-transfer.ts";
+import { type Task, TreeCollecting } from "./tree-collecting.ts";
 import { TreeSnapshot } from "./tree-snapshot.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
@@ -53,7 +52,7 @@ function answer(root: Branch, request: Message, source = nodes): StatePages | nu
 
 /** Asks a correct replica for everything, and returns how many bytes came. */
 function fetchAll(
-  collecting: Collecting,
+  collecting: TreeCollecting,
   root: Branch,
   {
     most = Number.POSITIVE_INFINITY,
@@ -132,8 +131,7 @@ test("nodes that were fetched for an older state are reused for a newer one", ()
 
 test("a wrong node is its sender's fault, and nothing of it counts", () => {
   const root = sealed(treeOf(100));
-  const tree = new TreeCollecting({ anchor: anchorOf(root), nodes, own: null, before: null });
-  const collecting: Collecting = tree;
+  const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes, own: null, before: null });
   const { opening } = collecting;
   const good = answer(root, collecting.request(opening, 1)) as StatePages;
   const [bytes = new Uint8Array(0)] = good.pieces;
@@ -145,7 +143,6 @@ test("a wrong node is its sender's fault, and nothing of it counts", () => {
     new StatePages({ ...place, pieces: [bytes.subarray(1)] }),
     new StatePages({ ...place, pieces: [] }),
     new StatePages({ ...place, pieces: [bytes, bytes] }),
-    new StateDigests({ ...place, first: 0, digests: ["d".repeat(32)], path: [], shape: new Uint8Array(0) }),
   ]) {
     expect(collecting.take(opening, bad, 3)).toEqual({ culprit: 3, next: [] });
     expect(collecting.has(opening)).toBe(false);
@@ -176,7 +173,7 @@ test("the driver's digests of an answer replace the hashing, and no copy of the 
 test("a full answer is a frame of at most 1 MiB", () => {
   const root = sealed(treeOf(12_000));
   const ours = new HotNodes(digestOf, new MemoryNodes());
-  const collecting: Collecting = new TreeCollecting({
+  const collecting = new TreeCollecting({
     anchor: anchorOf(root),
     nodes: ours,
     own: null,
@@ -200,7 +197,7 @@ test("a request for unknown nodes or for too many gets nothing", () => {
   expect(asking([{ depth: 0, path: "" }])?.pieces).toHaveLength(1);
   expect(asking([{ depth: 1, path: "\0" }])).toBeNull();
   expect(asking([{ depth: 250, path: "\0".repeat(32) }])).toBeNull();
-  const collecting: Collecting = new TreeCollecting({
+  const collecting = new TreeCollecting({
     anchor: anchorOf(root),
     nodes,
     own: null,
@@ -217,7 +214,7 @@ test("a request for unknown nodes or for too many gets nothing", () => {
     (_, i) => branches[i % branches.length] as FetchNodes["places"][0],
   );
   const bytes = asking(many)?.pieces.reduce((sum, piece) => sum + piece.length, 0) ?? 0;
-  expect(bytes).toBeLessThanOrEqual(2 * CHUNK_BYTES_MAX);
+  expect(bytes).toBeLessThanOrEqual(NODES_BYTES_MAX);
 });
 
 test("neither side holds what is transferred, and the source names each node to its disk before it reads it", () => {

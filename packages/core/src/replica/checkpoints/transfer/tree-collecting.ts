@@ -18,16 +18,14 @@ import {
 import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
 import { checkPage, EMPTY_PAGE } from "../../../state-tree/page-bytes.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
-import type { Message } from "../../../wire/peers/messages.ts";
 import {
   FetchNodes,
   NODES_BYTES_MAX,
   type NodePlace,
   PIECES_MAX,
-  StatePages,
+  type StatePages,
 } from "../../../wire/peers/state-transfer.ts";
 import { DecodeError } from "../../../wire/reader.ts";
-import type { Collecting, Progress, Taken } from "./collecting.ts";
 
 /** Estimated size of a branch, used to fill requests. The exact size is unknown until the branch arrives. */
 const BRANCH_BYTES = 700;
@@ -59,8 +57,17 @@ interface MissingNode {
   isHere: boolean;
 }
 
-interface NodeTask {
+/** The nodes that one request asks for. Any peer that has the state can answer it. */
+export interface Task {
   readonly nodes: readonly MissingNode[];
+}
+
+/** The outcome of processing an answer. */
+interface Taken {
+  /** The peer whose data does not match the certified root, if any. */
+  readonly culprit: ReplicaId | null;
+  /** Tasks to request next, from any source. */
+  readonly next: readonly Task[];
 }
 
 export interface TreeCollectingOptions {
@@ -72,7 +79,7 @@ export interface TreeCollectingOptions {
    */
   readonly own: Branch | null;
   /** The superseded download of an older state, whose nodes may be reused. */
-  readonly before: Collecting | null;
+  readonly before: TreeCollecting | null;
   /** Ids of nodes that an interrupted transfer left on the disk, and the reusable ones by digest. */
   readonly left?: { readonly ids: readonly number[]; readonly found: Map<Digest, number> };
 }
@@ -82,8 +89,10 @@ export interface TreeCollectingOptions {
  * is written to the disk at once, and a branch when its subtree is complete. A subtree whose digest matches a
  * local tree is reused, so only the differences are fetched.
  */
-export class TreeCollecting implements Collecting {
-  readonly opening: NodeTask;
+export class TreeCollecting {
+  /** The first request to every source. The answer shows whether the source has the state. */
+  readonly opening: Task;
+  /** Ids of the nodes that this download has written to the disk. */
   readonly written: number[];
   readonly #seq: number;
   readonly #nodes: HotNodes;
@@ -102,9 +111,9 @@ export class TreeCollecting implements Collecting {
     this.#root = new Branch(0, null, null);
     this.#root.digest = present(digest, "the path from the orderer's part leads past the tree");
     const others: Node[] = own === null ? [] : [own];
-    if (before instanceof TreeCollecting) others.push(before.#root);
-    this.written = before instanceof TreeCollecting ? before.written : [...(left?.ids ?? [])];
-    this.#reusableIds = before instanceof TreeCollecting ? before.#reusableIds : (left?.found ?? new Map());
+    if (before !== null) others.push(before.#root);
+    this.written = before?.written ?? [...(left?.ids ?? [])];
+    this.#reusableIds = before === null ? (left?.found ?? new Map()) : before.#reusableIds;
     this.#isNew = others.length === 0 && this.written.length === 0;
     const root: MissingNode = {
       place: { depth: 0, path: "" },
@@ -122,7 +131,8 @@ export class TreeCollecting implements Collecting {
     return this.#root.id > 0;
   }
 
-  get progress(): Progress {
+  /** Pages fetched and pages to fetch; 0 of 0 while the total is unknown. */
+  get progress(): { readonly done: number; readonly of: number } {
     return { done: this.#collectedCount, of: this.#pages };
   }
 
@@ -139,13 +149,13 @@ export class TreeCollecting implements Collecting {
     return this.#root;
   }
 
-  request({ nodes }: NodeTask, ticket: number): Message {
+  request({ nodes }: Task, ticket: number): FetchNodes {
     return new FetchNodes({ seq: this.#seq, ticket, places: nodes.map((node) => node.place) });
   }
 
-  take({ nodes }: NodeTask, answer: Message, from: ReplicaId): Taken {
-    if (!(answer instanceof StatePages) || answer.pieces.length !== nodes.length)
-      return { culprit: from, next: [] };
+  /** Verifies and stores a source's answer. */
+  take({ nodes }: Task, answer: StatePages, from: ReplicaId): Taken {
+    if (answer.pieces.length !== nodes.length) return { culprit: from, next: [] };
     const found: MissingNode[] = [];
     for (const [at, node] of nodes.entries()) {
       const bytes = answer.pieces[at] as Uint8Array;
@@ -165,16 +175,9 @@ export class TreeCollecting implements Collecting {
     return { culprit: null, next: groupIntoTasks(found) };
   }
 
-  has({ nodes }: NodeTask): boolean {
+  /** Whether all nodes that the task asks for have been received. */
+  has({ nodes }: Task): boolean {
     return nodes.every((node) => node.isHere);
-  }
-
-  mayRequestFrom(): boolean {
-    return true;
-  }
-
-  dropSource(): readonly NodeTask[] {
-    return [];
   }
 
   #onPage({ parent }: MissingNode, page: Page, bytes: Uint8Array): void {
@@ -325,8 +328,8 @@ function extend(path: string, depth: number, cell: number): string {
 }
 
 /** Groups the missing nodes into requests that respect the limits on count and size. */
-function groupIntoTasks(found: readonly MissingNode[]): readonly NodeTask[] {
-  const tasks: NodeTask[] = [];
+function groupIntoTasks(found: readonly MissingNode[]): readonly Task[] {
+  const tasks: Task[] = [];
   let nodes: MissingNode[] = [];
   let bytes = 0;
   for (const missing of found) {
@@ -344,7 +347,7 @@ function groupIntoTasks(found: readonly MissingNode[]): readonly NodeTask[] {
 /**
  * Runs a decoder on certified bytes. f + 1 replicas vouch for them, so a failure is a fault of this software.
  */
-function decodeCertified<T>(read: () => T): T {
+export function decodeCertified<T>(read: () => T): T {
   try {
     return read();
   } catch (error) {

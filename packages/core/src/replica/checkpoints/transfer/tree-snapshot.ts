@@ -5,12 +5,11 @@ import { BRANCH_BITS, Branch, cellOf, type Node } from "../../../state-tree/node
 import { ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
 import { type EntryProof, orderedProofOf, proofOf } from "../../../state-tree/proof.ts";
 import {
-  FetchNodes,
+  type FetchNodes,
   NODES_BYTES_MAX,
   type NodePlace,
   StatePages,
 } from "../../../wire/peers/state-transfer.ts";
-import type { Request, Snapshot } from "./snapshots.ts";
 
 /**
  * Nodes that are read and verified in one slice of an answer. A command needs about ten consecutive events
@@ -19,7 +18,7 @@ import type { Request, Snapshot } from "./snapshots.ts";
 const SLICE_NODES = 32;
 
 /** The state tree at a checkpoint. Unchanged nodes are shared with the live tree. */
-export class TreeSnapshot implements Snapshot {
+export class TreeSnapshot {
   readonly #root: Branch;
   readonly #nodes: HotNodes;
 
@@ -29,19 +28,24 @@ export class TreeSnapshot implements Snapshot {
     this.#nodes = nodes;
   }
 
+  /** Approximate size of the whole state. */
   get bytes(): number {
     return this.#root.length;
   }
 
-  answer(from: ReplicaId, request: Request, port: Port): boolean {
+  /** Answers a request. Returns false if the tree has no such nodes. */
+  answer(from: ReplicaId, request: FetchNodes, port: Port): boolean {
     const slices = this.answerInSlices(from, request, port);
     let slice = slices.next();
     while (slice.done !== true) slice = slices.next();
     return slice.value;
   }
 
-  /** A request for a damaged node gets no answer, and the peer asks another replica. */
-  *answerInSlices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
+  /**
+   * Like {@link answer}, and yields after each slice of the work. A request for a damaged node gets no answer, and
+   * the peer asks another replica.
+   */
+  *answerInSlices(from: ReplicaId, request: FetchNodes, port: Port): Generator<void, boolean> {
     const slices = this.#slices(from, request, port);
     for (;;) {
       const slice = this.#nodes.readForPeer(() => slices.next());
@@ -51,8 +55,7 @@ export class TreeSnapshot implements Snapshot {
     }
   }
 
-  *#slices(from: ReplicaId, request: Request, port: Port): Generator<void, boolean> {
-    if (!(request instanceof FetchNodes)) return false;
+  *#slices(from: ReplicaId, request: FetchNodes, port: Port): Generator<void, boolean> {
     const { seq, ticket, places } = request;
     const pieces: Uint8Array[] = [];
     for (let first = 0; first < places.length; first += SLICE_NODES) {

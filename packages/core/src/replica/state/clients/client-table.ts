@@ -1,6 +1,5 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
-import type { PagedState } from "../../../service/interface/service.ts";
 import { type ClientId, EVICTED_SESSIONS, hasSession, identityOf } from "../../../wire/clients/client-id.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
@@ -23,7 +22,6 @@ import {
 import { SessionGroups } from "./session-groups.ts";
 import { SessionLimits } from "./session-limits.ts";
 
-const PAGES = 64;
 /** Bytes of the floor and the advised timestamp in the state. Every client's record is longer. */
 const FLOOR_BYTES = 12;
 
@@ -40,13 +38,9 @@ const FLOOR_BYTES = 12;
  * below the floor executes, so an evicted client's requests cannot be replayed (docs/adr/client-sessions.md).
  * An identity with too many sessions loses the oldest ones in the same way, under a floor of its own.
  */
-export class ClientTable implements PagedState {
-  readonly pageCount: number = PAGES;
+export class ClientTable {
   readonly #records = new Map<ClientId, ClientRecord>();
-  /** The same records, divided into the pages of the state. */
-  readonly #pages: Map<ClientId, ClientRecord>[] = Array.from({ length: PAGES }, () => new Map());
-  readonly #dirtyPages = new Set<number>(Array.from({ length: PAGES }, (_, index) => index));
-  /** Clients whose records have changed since the last call of `takeDirty` or `takeRecords`. */
+  /** Clients whose records have changed since the last call of  `takeRecords`. */
   readonly #changedClients = new Set<ClientId>();
   readonly groups: SessionGroups;
   readonly sessions: SessionLimits;
@@ -171,7 +165,6 @@ export class ClientTable implements PagedState {
     for (const client of evicted) this.#remove(client, moved);
     this.#timestampFloor = Math.max(this.#timestampFloor, floor);
     this.#advisedTimestamp = Math.max(this.#advisedTimestamp, advised);
-    this.#dirtyPages.add(0);
     return moved;
   }
 
@@ -192,7 +185,6 @@ export class ClientTable implements PagedState {
     if (this.coordinator(client) !== defaultCoordinatorOf(client, this.#n)) moved?.push(client);
     const record = this.#recordFor(client);
     while (record.replies.length > 0) this.#forgetOldest(record);
-    this.#pages[pageOf(client)]?.delete(client);
     this.#records.delete(client);
     this.groups.remove(client, record);
   }
@@ -263,19 +255,12 @@ export class ClientTable implements PagedState {
     return true;
   }
 
-  takeDirty(): readonly number[] {
-    const dirty = [...this.#dirtyPages].sort((a, b) => a - b);
-    this.#dirtyPages.clear();
-    this.#changedClients.clear();
-    return dirty;
-  }
-
   /**
    * The encoded records of all clients, or of the clients changed since the last call. The record of an
    * evicted client is null.
    */
   takeRecords(all: boolean): readonly (readonly [ClientId, Uint8Array | null])[] {
-    const clients = all ? this.#pages.flatMap((page) => [...page.keys()]) : [...this.#changedClients];
+    const clients = [...(all ? this.#records.keys() : this.#changedClients)];
     const records = clients.map((client): readonly [ClientId, Uint8Array | null] => {
       const record = this.#records.get(client);
       if (record === undefined) return [client, null];
@@ -302,7 +287,8 @@ export class ClientTable implements PagedState {
    * {@link DecodeError}.
    */
   loadRecords(records: readonly Uint8Array[]): void {
-    this.#clear();
+    this.#records.clear();
+    this.groups.clear();
     this.#loadFloor(records.find((bytes) => bytes.length === FLOOR_BYTES));
     const ofClients = records.filter((bytes) => bytes.length !== FLOOR_BYTES);
     for (const bytes of ofClients) {
@@ -313,35 +299,6 @@ export class ClientTable implements PagedState {
     }
     this.#keptReplies.load(this.#allReplies());
     this.#changedClients.clear();
-  }
-
-  page(index: number): Uint8Array {
-    const page = this.#pages[index] ?? new Map<ClientId, ClientRecord>();
-    const out = new Writer(256).u32(page.size);
-    for (const client of [...page.keys()].sort()) {
-      const record = page.get(client);
-      if (record !== undefined) writeRecord(client, record, out);
-    }
-    const floor = index === 0 ? this.floorRecord() : null;
-    return (floor === null ? out : out.raw(floor)).finish();
-  }
-
-  load(pages: readonly Uint8Array[]): void {
-    if (pages.length !== PAGES) throw new DecodeError("a client table of another shape");
-    this.#clear();
-    for (const [index, bytes] of pages.entries()) {
-      const input = new Reader(bytes.slice());
-      for (let left = input.count(input.remaining, 50); left > 0; left -= 1)
-        this.#insert(...readRecord(input));
-      if (index === 0) this.#loadFloor(input.remaining === 0 ? undefined : input.raw(FLOOR_BYTES));
-      input.end();
-      this.#dirtyPages.add(index);
-    }
-    this.#keptReplies.load(this.#allReplies());
-  }
-
-  #clear(): void {
-    for (const map of [this.#records, this.groups, ...this.#pages]) map.clear();
   }
 
   #loadFloor(record: Uint8Array = new Uint8Array(FLOOR_BYTES)): void {
@@ -356,12 +313,10 @@ export class ClientTable implements PagedState {
 
   #insert(client: ClientId, record: ClientRecord): void {
     this.#records.set(client, record);
-    this.#pages[pageOf(client)]?.set(client, record);
     this.groups.add(client, record);
   }
 
   #recordFor(client: ClientId): ClientRecord {
-    this.#dirtyPages.add(pageOf(client));
     this.#changedClients.add(client);
     const found = this.#records.get(client);
     if (found !== undefined) return found;
@@ -374,10 +329,5 @@ export class ClientTable implements PagedState {
 
 /** Default coordinator of a client, derived from its session or else from its key. */
 export function defaultCoordinatorOf(client: ClientId, n: number): ReplicaId {
-  // Uses bytes near the end of the id, because the first byte selects the page.
   return (client.charCodeAt(client.length - 3) * 256 + client.charCodeAt(client.length - 2)) % n;
-}
-
-function pageOf(client: ClientId): number {
-  return client.charCodeAt(0) % PAGES;
 }

@@ -1,14 +1,6 @@
 import type { SavedCheckpoint } from "../../../effects/effects.ts";
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
-import type { Anchor } from "../../../wire/peers/anchor.ts";
-import type { Collecting } from "../transfer/collecting.ts";
-import type { Snapshot } from "../transfer/snapshots.ts";
-
-/** A page of the state that has changed since the last checkpoint and must be written to the disk. */
-export interface ChangedPage {
-  readonly index: number;
-  readonly bytes: Uint8Array;
-}
+import type { TreeSnapshot } from "../transfer/tree-snapshot.ts";
 
 /** A completed checkpoint of the replicated state: its digest, and the data needed to save and serve it. */
 export interface TakenState {
@@ -18,7 +10,7 @@ export interface TakenState {
   /** The changes to write to the disk. */
   readonly saved: Pick<SavedCheckpoint, "pages" | "pageCount" | "nodes">;
   /** Serves this state to peers. */
-  readonly snapshot: Snapshot;
+  readonly snapshot: TreeSnapshot;
 }
 
 /** A checkpoint that is being hashed incrementally. Commands that execute meanwhile do not affect it. */
@@ -39,26 +31,4 @@ export interface OlderCheckpoint {
   readonly seq: SequenceNumber;
   /** The pages in order; null where a page is the same as in the newest checkpoint. */
   readonly pages: Iterable<Uint8Array | null>;
-}
-
-/**
- * A representation of the replicated state, which determines how the state is hashed, saved and transferred.
- */
-export interface StateForm {
-  /** Begins a checkpoint of the current state and the given orderer's part. */
-  take(part: Uint8Array): Taking;
-  /**
-   * Hashes and writes about `bytes` bytes ahead of the next checkpoint, to reduce the work at that
-   * checkpoint.
-   */
-  writeEarly(bytes: number): void;
-  /** Loads a state from the disk. Throws `DecodeError` if the pages are invalid. */
-  restore(pages: readonly Uint8Array[]): RestoredState;
-  /**
-   * Builds the snapshot of an older checkpoint on the disk. `newest` holds the pages of the restored
-   * checkpoint. Throws `DecodeError`.
-   */
-  olderSnapshot(older: OlderCheckpoint, newest: readonly Uint8Array[]): Snapshot;
-  /** Installs a transferred state. Throws `DecodeError` if this software cannot read it. */
-  install(anchor: Anchor, collected: Collecting): TakenState;
 }
