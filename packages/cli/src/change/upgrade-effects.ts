@@ -16,9 +16,7 @@ import { readAsAdministrator } from "./version-in-force.ts";
 /** What the upgrade converts and builds, as f + 1 replicas with the named program report it. No code runs here. */
 export function describeUpgradeEffects({ current, programs = [] }: Survey, { next }: Proposal): string[] {
   if (next?.programDigest === undefined || next.service?.version === current.service?.version) return [];
-  const having = programs.filter((each) =>
-    [each.loadedDigest, each.programDigest].includes(next.programDigest),
-  );
+  const having = programs.filter(({ loadedDigest }) => loadedDigest === next.programDigest);
   const { oneCorrect } = faultsOfGenesis(current);
   if (having.length < oneCorrect)
     return ["  what is converted or built: shown once the replicas have this program, and by destiny build"];

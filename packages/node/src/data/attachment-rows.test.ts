@@ -22,7 +22,6 @@ const idOf = (number: number): string => String(number).padStart(64, "f");
 const entries = (): PartEntries => new PartEntries(new StoreInMemory().tree, Part.Events);
 const notes = defineService({
   name: "notes",
-  rules: "0.7",
   collections: { notes: collection<string>() },
   commands: {
     set({ notes }, pairs: [string, string][]) {

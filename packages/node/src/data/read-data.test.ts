@@ -153,7 +153,7 @@ test("scheduled commands are paged in the order in which they will run", () => {
 });
 
 test("events are paged from the newest to the oldest kept one, with their readers", () => {
-  const events = new EventLog({ eventsKept: 3, featureLevel: 5 });
+  const events = new EventLog({ eventsKept: 3 });
   events.open(entries());
   for (const data of range(9))
     events.append({ type: "paid", key: new Uint8Array(0), data: encodeJson(data), readers: ["bank"] });
@@ -194,7 +194,6 @@ test("the list of calls is bounded, cuts long arguments, and keeps a failure thr
 test("keys that are numbers and lists are shown and taken as JSON", () => {
   const service = defineService({
     name: "typed",
-    rules: "0.7",
     collections: {
       days: collection<number>().withKey("number"),
       lines: collection<number>()

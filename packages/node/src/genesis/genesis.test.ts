@@ -1,9 +1,10 @@
+import { describeCluster } from "./describe-cluster.ts";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
@@ -82,12 +83,19 @@ test("a genesis of the second release, which knows no external signers, keeps it
   expect(identity).toBe("d4550db9437cf28bde0b5edd9a3b33766fe290294d41a69ec9b1cf47142a4af4");
 });
 
-test("a new cluster has the newest feature level, and a released cluster has the level of its version", () => {
+test("a new cluster has the newest feature level, and a genesis without a level has that of its format", () => {
   const first = readGenesis(fileURLToPath(new URL("first-release.json", import.meta.url)));
   const second = parseGenesis(spoilt((copy) => delete copy.parameters.featureLevel));
   const parameters = [first, second, genesis].map(parametersOf);
   expect(parameters.map((each) => each.featureLevel)).toEqual([1, 2, NEWEST_FEATURE_LEVEL]);
-  expect(parameters.map((each) => rulesOf(each).failureTexts)).toEqual([false, true, true]);
+});
+
+test("the description for clients has the fields of its epoch's level, because handovers cover its encoding", () => {
+  const fieldsAt = (featureLevel: number): string[] => {
+    const described = describeCluster({ ...genesis, parameters: { ...genesis.parameters, featureLevel } });
+    return ["featureLevel", "hostKeys"].filter((name) => name in described);
+  };
+  expect([3, 4, 5, 6].map(fieldsAt)).toEqual([[], ["featureLevel"], ["featureLevel"], ["featureLevel", "hostKeys"]]);
 });
 
 test("replicas whose genesis files name different feature levels belong to different clusters", () => {

@@ -1,4 +1,4 @@
-// Decides whether data needs the bridge: the earlier release that still executes it (docs/upgrade.md).
+// Decides whether data needs the bridge: the earlier release that still executes it (docs/new-release.md).
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";

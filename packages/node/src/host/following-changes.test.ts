@@ -36,8 +36,8 @@ test.each([
   [/does not name/, next, [...all, "0".repeat(64)]],
   [/at least 2/, next, all.slice(2)],
   [/feature level 99/, { ...next, parameters: { ...next.parameters, featureLevel: 99 } }, all],
-  [/upgrade first/, { ...next, parameters: { ...next.parameters, featureLevel: 2 } }, all],
-  [/lowers the feature level/, { ...next, parameters: { ...next.parameters, featureLevel: 3 } }, all],
+  [/cannot run the description/, { ...next, parameters: { ...next.parameters, featureLevel: 2 } }, all],
+  [/lowers the feature level/, { ...next, parameters: { ...next.parameters, featureLevel: 9 } }, all],
   [/replica 7 a part of the keys/, withFirst({ member: 7 }), all],
   [/replica 0 a part of the keys/, certified("other"), all],
 ])("a machine is not ready for a flawed change: %s", (reason, description, required) => {

@@ -179,7 +179,7 @@ test("one event in 17 is timed, and all are counted", async () => {
   expect(text).toContain("destiny_verify_seconds_count 3\n");
 });
 
-test("only counters and untyped metrics are named _total, and the released names remain", async () => {
+test("only counters and untyped metrics are named _total, and the documented names remain", async () => {
   const text = await createMetrics({ processMetrics: true }).text();
   expect(text).not.toMatch(/^# TYPE \w+_total gauge$/m);
   expect(text).toMatch(/^nodejs_active_handles_total \d+$/m);

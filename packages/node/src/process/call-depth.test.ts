@@ -9,7 +9,7 @@ import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { digestOf as hash } from "@destiny/crypto/hash/sha256";
 import { removeDeterminismGuard } from "@destiny/runtime/determinism/guard/determinism-guard";
 import { wholeStackOf } from "@destiny/runtime/determinism/output/hidden-stacks";
-import { noteModules } from "@destiny/runtime/placement/module-sources";
+import { noteModules } from "@destiny/runtime/rule-sets/placement";
 import { pino } from "pino";
 import { expect, onTestFinished, test } from "vitest";
 import type { Genesis } from "../genesis/genesis.ts";
@@ -20,11 +20,11 @@ import { WatchedService } from "./watched-service.ts";
 const FUNCTIONS_MAX = 25;
 const parameters = defaultParameters(3);
 const content = `import { collection, defineService } from "destiny";
-  export default defineService({ name: "deep", rules: "0.7", collections: { rows: collection() },
+  export default defineService({ name: "deep", collections: { rows: collection() },
     commands: { fail() { Error.stackTraceLimit = 100; throw new Error("here"); } } });`;
 
 test(`at most ${FUNCTIONS_MAX} functions lead from the execution of a slot to a command`, () => {
-  const version = defineService({ name: "deep", rules: "0.7", initial: () => ({}), commands: {} });
+  const version = defineService({ name: "deep", initial: () => ({}), commands: {} });
   noteModules(version, () => [{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
   const watched = new WatchedService({ replica: 0, parent: null, logger: pino({ level: "silent" }) });
   onTestFinished(() => watched.close());

@@ -40,8 +40,8 @@ test("the default window follows the number of members, and a chosen one stays",
   const [usual, smaller] = [4, 5].map((n) => newClusterParameters(n).disseminationWindow);
   expect(usual).not.toBe(smaller);
   expect(draftNext(five, intent).parameters.disseminationWindow).toBe(usual);
-  const older = await makeSurvey({ replicas: 5, parameters: { featureLevel: 3 } });
-  expect(draftNext(older, intent).parameters.disseminationWindow).toBe(
+  const short = await makeSurvey({ replicas: 5, parameters: { checkpointPeriod: 64 } });
+  expect(draftNext(short, intent).parameters.disseminationWindow).toBe(
     defaultParameters(4).disseminationWindow,
   );
   const chosen = await makeSurvey({ replicas: 5, parameters: { disseminationWindow: 32 } });
@@ -124,17 +124,25 @@ test("cards of another cluster, with used keys, with a taken address or of anoth
   expect(() => draftNext(five, { type: "rotate", member: 0, card })).toThrow("use destiny replace");
 });
 
-test("an earlier cluster allows only an upgrade, which gives it the level, the tree, proofs and an administrator", async () => {
+test.each([{ featureLevel: 8 }, { featureLevel: 9, storageLevel: 5 }])(
+  "a cluster with %j must be migrated before any change",
+  (levels) => {
+    const current = { ...five.current, parameters: { ...five.current.parameters, ...levels } };
+    for (const intent of [{ type: "upgrade" }, { type: "remove", member: 0 }] as const)
+      expect(() => draftNext({ ...five, epochs: [current] }, intent)).toThrow("destiny migrate --check");
+  },
+);
+
+test("an upgrade raises the level to the newest, and gives a cluster its first administrator", async () => {
   const service = { name: "shop", version: "1" };
-  const old = await makeSurvey({ replicas: 4, service, parameters: { featureLevel: 2, treeFrom: 640 } });
-  expect(old.current.administrators).toBeUndefined();
+  const made = await makeSurvey({ replicas: 4, service, parameters: { featureLevel: 9 } });
+  const old = { ...made, epochs: [{ ...made.current, administrators: undefined }] };
   const first = { keys: [card.hostKey], threshold: 1 };
-  expect(() => draftNext(old, { type: "remove", member: 0 }, first)).toThrow("run destiny upgrade first");
   expect(draftNext(old, { type: "upgrade" }, first)).toMatchObject({
-    parameters: { featureLevel: NEWEST_FEATURE_LEVEL, treeFrom: 0, replies: "proven" },
+    parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
     administrators: first,
   });
-  expect(() => draftNext(old, { type: "upgrade", featureLevel: 2 }, first)).toThrow("below 3");
+  expect(() => draftNext(old, { type: "upgrade", featureLevel: 8 }, first)).toThrow("cannot lower");
   expect(() => draftNext(old, { type: "upgrade", featureLevel: 99 }, first)).toThrow("install a newer");
   const other = { name: "bank", version: "2" };
   expect(() => draftNext(old, { type: "upgrade", service: other }, first)).toThrow("same service");

@@ -70,7 +70,7 @@ test("a late cancellation says that the change has taken effect", () => {
 
 test("an upgrade names the program that most members have, and the difference shows its digest", () => {
   const programsOf = (...digests: string[]) => ({
-    programs: digests.map((programDigest) => ({ services: [second], programDigest })),
+    programs: digests.map((loadedDigest) => ({ services: [second], loadedDigest })),
   });
   expect(reportedProgramOf(programsOf(B, A, A), "2")).toBe(A);
   expect(() => reportedProgramOf(programsOf(B, A), "2")).toThrow("--program FILE");
@@ -81,12 +81,10 @@ test("an upgrade names the program that most members have, and the difference sh
   expect(upgraded(upgrade, { service: second, programDigest: B, sourceDigest: A }).programDigest).toBe(B);
 });
 
-test("at feature level 3 an upgrade names no digest and says so, unless it raises the level", () => {
-  const old = { ...current, parameters: { ...current.parameters, featureLevel: 3 } };
-  const plain = upgraded(old, { service: second, programDigest: A });
+test("an upgrade that names no digest says so", () => {
+  const plain = upgraded(current, { service: second });
   expect(plain).not.toHaveProperty("programDigest");
-  expect(describeDifference(old, { ...proposal, next: plain }).join()).toContain("names no digest");
-  expect(upgraded(old, { service: second, programDigest: A, featureLevel: 4 }).programDigest).toBe(A);
+  expect(describeDifference(current, { ...proposal, next: plain }).join()).toContain("names no digest");
 });
 
 test("one member neither ends nor resumes the counting of collections", () => {

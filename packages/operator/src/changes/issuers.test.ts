@@ -7,7 +7,6 @@ import { isClientChange } from "@destiny/node/genesis/admission";
 import { decodeDescription, encodeDescription } from "@destiny/node/genesis/description";
 import type { IssuingKeys } from "@destiny/node/genesis/genesis";
 import { ISSUERS_MAX } from "@destiny/node/genesis/issuers";
-import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { clientChangesAfter } from "@destiny/node/host/setup/client-changes";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
@@ -98,13 +97,11 @@ test.each([
   expect(() => shown({ ...issuers, cedar: present(key, use) })).toThrow(use);
 });
 
-test("issuers are limited in number, and need feature level 7", () => {
+test("issuers are limited in number", () => {
   const many = (length: number) =>
     Object.fromEntries(Array.from({ length }, (_, i) => [`org ${i}`, idOf(i)]));
   draftNext(survey, having(many(ISSUERS_MAX)));
   expect(() => shown(many(ISSUERS_MAX + 1))).toThrow(`1 to ${ISSUERS_MAX}`);
-  const parameters = { ...current.parameters, featureLevel: 6 };
-  expect(() => parseGenesis({ ...current, parameters })).toThrow("issuers need feature level 7");
 });
 
 test("other changes and a restore keep the issuers", async () => {

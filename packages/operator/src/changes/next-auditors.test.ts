@@ -53,7 +53,6 @@ test("an auditor's server is named by a change that approvers see, and that need
 });
 
 test.each<Partial<Genesis>>([
-  { parameters: { ...current.parameters, featureLevel: 6 } },
   { auditorServers: {} },
   { auditorServers: { [NEW]: 1 } },
   { auditorServers: { [OWN]: 9 } },

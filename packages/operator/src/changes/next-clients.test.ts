@@ -123,19 +123,6 @@ test.each<[string, Survey, ClientsIntent]>([
   expect(() => draft(survey, change)).toThrow(words);
 });
 
-test("feature level 3 allows only what replicas of version 0.3.0 execute alike", async () => {
-  const parameters = { featureLevel: 3 };
-  const oldOpen = await makeSurvey({ replicas: 3, parameters });
-  const oldListed = await makeSurvey({ replicas: 3, parameters, admission: [ALICE, BOB], access: RULES });
-  expect(() => draft(oldOpen, remove(BOB))).toThrow("destiny upgrade");
-  expect(() => draft(oldOpen, { type: "access", rules: RULES })).toThrow("destiny upgrade");
-  expect(() => draft(oldListed, { type: "access", rules: undefined })).toThrow("destiny upgrade");
-  expect(shown(oldListed, add(CAROL))).toHaveLength(1);
-  expect(shown(oldListed, { type: "access", rules: RULES.slice(1) })).toHaveLength(2);
-  expect(shown(oldListed, remove(BOB)).at(-1)).toContain("last until they expire");
-  expect(shown(oldOpen, only(ALICE)).at(-1)).toContain("last until they expire");
-});
-
 test("a gateway's key can submit a change, and a removed key is not used for that", () => {
   const seed = readSubmitterKey(join(dirname(listed.clientFile), "replica-1"));
   expect(publicKeyOf(submitterSeed(listed, seed))).toBe(gateways[1]);
@@ -251,9 +238,7 @@ test("a misleading name is refused in a draft, and shown with a warning in an ed
   ]);
 });
 
-test("a description is refused with an id as a name, or with names below feature level 5", async () => {
+test("a description is refused with an id as a name", () => {
   const admission = withNames(listed.current.admission, { [BOB]: ALICE });
   expect(() => parseGenesis({ ...listed.current, admission })).toThrow("must not look like the id");
-  const old = await makeSurvey({ replicas: 3, parameters: { featureLevel: 4 } });
-  expect(() => draft(old, addAs(BOB, "acme"))).toThrow("below feature level 5, keys cannot have names");
 });

@@ -125,7 +125,7 @@ test("the keys at hand are admin.key, or the hosts' keys where there are no admi
   expect(seedsAtHand(closed).map(publicKeyOf)).toEqual(closed.current.administrators?.keys);
   expect(submitterSeed(closed)).toHaveLength(32);
   expect(() => submitterSeed(closed, seeds[0])).toThrow("--client-key");
-  const old = await makeSurvey({ parameters: { featureLevel: 2 } });
+  const old = { ...closed, current: { ...closed.current, administrators: undefined } };
   expect(seedsAtHand(old).map(publicKeyOf)).toEqual(old.current.replicas.map(({ hostKey }) => hostKey));
 });
 

@@ -54,13 +54,7 @@ export interface Survey extends Basis {
   /** The programs of the members that answer. */
   readonly programs?: readonly (Pick<
     MachineReport,
-    | "services"
-    | "programDigest"
-    | "loadedDigest"
-    | "effects"
-    | "outsideRealm"
-    | "sharingGlobals"
-    | "unreadyForRaise"
+    "services" | "loadedDigest" | "effects" | "outsideRealm" | "sharingGlobals" | "unreadyForRaise"
   > & { readonly member?: number })[];
 }
 

@@ -30,6 +30,13 @@ test("a founding records the level of a user's version from level 10", () => {
   expect(recorded({ service: KEY_VALUE })).toBeUndefined();
 });
 
+test.each([{ featureLevel: 8 }, { featureLevel: 11 }, { treeFrom: 64 }, { featureLevel: 9, storageLevel: 5 }])(
+  "a new cluster cannot have %j",
+  (parameters) => {
+    expect(() => plannedParameters("destiny", 3, { parameters })).toThrow("a new cluster");
+  },
+);
+
 test("a raise records that the running version is of level 9, and drops the parameters of that level", () => {
   expect(raised.parameters).toEqual({ ...plain, featureLevel: 10, versionLevel: 9 });
   expect(upgraded(raised, {})).toEqual(raised);

@@ -9,7 +9,7 @@ import { Store } from "@destiny/node/store/store";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, test } from "vitest";
 import type { ClusterPlan } from "../init/init-cluster.ts";
-import { openExport, type RestoredCluster, restoreCluster } from "./restore.ts";
+import { openExport, type RestoredCluster, restoreCluster, termsAfter } from "./restore.ts";
 
 const access = [{ clients: ["client.key", "gateways"], read: [], write: ["app/"] }];
 const sealingKeys = [{ organisation: "acme", recipient: `age1${"q".repeat(58)}` }];
@@ -60,15 +60,15 @@ test("every store of the new cluster has the tree, and the genesis has the old r
   }
 });
 
-test("an export of a store of feature level 3 keeps its revisions, unless new ones are asked for", async ({
-  onTestFinished,
-}) => {
-  const old = await ExportBed.make({ parameters: { featureLevel: 3 } });
-  onTestFinished(() => old.remove());
-  const file = join(old.folder, "export");
-  writeFileSync(file, bytesOf(await old.header(tree), tree));
-  expect((await openExport({ file })).at).not.toHaveProperty("restoredAt");
-  expect((await openExport({ file, newRevisions: true })).at).toHaveProperty("restoredAt");
+test.each([
+  [{ featureLevel: 5 }, 1_073_741_824],
+  [{ featureLevel: 8, storageLevel: 5 }, 1_073_741_824],
+  [{ featureLevel: 6 }, undefined],
+])("the restore of an export with %j and a quota keeps its retention of events", async (levels, events) => {
+  const old = { ...bed.genesis, parameters: { ...bed.genesis.parameters, quotaBytes: 2_097_152, ...levels } };
+  const { parameters } = await termsAfter(old, {}, () => undefined);
+  expect(parameters).toMatchObject({ featureLevel: 10, quotaBytes: 2_097_152 });
+  expect([parameters?.retention?.events, parameters?.storageLevel]).toEqual([events, undefined]);
 });
 
 test.each([-8 * 24, 1])("an agreed time of the restore %i hours from now is refused", async (hours) => {

@@ -114,13 +114,6 @@ test("a card's issuer speaks for that card's name, and the review notices any ot
   await expect(bed.assemble(cards, { issuers: { ACME: id } })).rejects.toThrow("look alike");
 });
 
-test("below feature level 7, the cards' issuers are left out with a warning", async () => {
-  const genesis = await bed.assemble(cards, { parameters: { featureLevel: 6 } });
-  expect(genesis.admission).not.toHaveProperty("issuers");
-  await reviewGenesis(genesis, { cards });
-  expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([expect.stringContaining("left out")]);
-});
-
 test("a genesis that leaves out an organisation is not accepted", async () => {
   const genesis = await bed.assemble(cards.with(2, bed.resigned(c.directory, { organisation: undefined })));
   await expect(reviewGenesis(genesis, { cards })).rejects.toThrow(

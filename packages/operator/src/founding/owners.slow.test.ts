@@ -181,19 +181,12 @@ test("an edited change that keeps a key is not called a retirement", () => {
   expect(text).toContain(`WARNING: administrator ${b.keys.administrators[0]} stays in force`);
 });
 
-test("a cluster of level 7 is raised, and records its owners from the cards before a retirement", async () => {
-  const old = await bed.assemble(cards, { parameters: { featureLevel: 7 } });
+test("a cluster without records takes its owners from the cards before a retirement", () => {
+  const old = { ...genesis, organisations: undefined };
   const records = recordsOfCards([old], old, cards.map(readOrganisationCard));
-  const raise = { type: "upgrade" } as const;
-  const record = { type: "record", records } as const;
-  expect(() => parseGenesis({ ...old, organisations: genesis.organisations })).toThrow("level 8");
-  expect(() => change([RETIRE], old)).toThrow("level 8");
-  expect(() => change([raise, RETIRE], old)).toThrow("organisations record");
-  expect(change([raise, record], old).next.organisations).toEqual(genesis.organisations);
-  expect(change([{ type: "remove", member: 1 }], old)).toMatchObject({
-    facts: null,
-    text: expect.stringContaining("issuer and client keys stay"),
-  });
+  expect(() => change([RETIRE], old)).toThrow("organisations record");
+  expect(change([{ type: "record", records }], old).next.organisations).toEqual(genesis.organisations);
+  expect(change([{ type: "remove", member: 1 }], old).text).toContain("issuer and client keys stay");
 });
 
 test("the card of a retired organisation does not bring its name back", () => {
@@ -238,12 +231,9 @@ test("a sealing key joins under the card's fingerprint, and leaves with its orga
   );
 });
 
-test("an organisation of an older cluster gets its first sealing key after the raise, with a warning", async () => {
-  const old = await bed.assemble(cards, { parameters: { featureLevel: 7 } });
-  const add = { type: "sealing-keys", sealingKeys: genesis.sealingKeys } as const;
-  expect(() => change([add], old)).toThrow("need feature level 8");
-  const raise = { type: "upgrade" } as const;
-  const { next, text } = change([raise, add], old);
+test("an organisation gets its first sealing key with a warning", () => {
+  const old = { ...genesis, sealingKeys: undefined };
+  const { next, text } = change([{ type: "sealing-keys", sealingKeys: genesis.sealingKeys }], old);
   expect(text).toContain('WARNING: that key opens all that is sealed for "b"');
-  expect(isClientChange(change([raise], old).next, next)).toBe(true);
+  expect(isClientChange(old, next)).toBe(true);
 });

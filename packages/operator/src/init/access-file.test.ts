@@ -48,7 +48,6 @@ test("the genesis names the gateways and the default client by their keys, and t
 
 test.each([
   [{ service: { name: "ledger", version: "1" } }, "only for the built-in key-value store"],
-  [{ parameters: { featureLevel: 2 } }, "feature level 3"],
   [{ access: [{ clients: ["00".repeat(32)], read: [""], write: [] }] }, "no Ed25519 public key"],
 ])("a cluster with access rules and %j is refused", async (plan, text) => {
   const access = read([{ clients: ["anyone"], read: [""] }]);

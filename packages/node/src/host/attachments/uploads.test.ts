@@ -57,15 +57,18 @@ test("a removal also takes an unfinished upload and a damaged copy, and a later 
   await files.write(object.id, [content]);
   await files.setAside(object.id);
   await put(0);
+  await put(1);
   expect(fileCount()).toBe(2);
   await files.remove([object.id]);
-  await expect(put(1)).rejects.toThrow("discarded");
+  await expect(put(2)).rejects.toThrow("discarded");
   expect(fileCount()).toBe(0);
 });
 
 test("a start deletes unfinished uploads, and distrusts a changed record of progress", async () => {
-  const { dir, files, put, fileCount } = await open(1);
+  const { dir, files, put, fileCount } = await open(CHUNK_BYTES + 1);
   await put(0);
+  await put(1);
+  expect(fileCount()).toBe(1);
   new AttachmentFiles(dir).removeLeftDrafts();
   expect(fileCount()).toBe(0);
   await files.saveProgress({ done: 1, reached: 2, checked: 0 });

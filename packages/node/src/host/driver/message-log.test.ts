@@ -33,17 +33,17 @@ function certified(draft: Proposal): Proposal {
 /**
  * Logs the Prepares in one slot, and returns what a restart and a peer get, and the bytes given to the store.
  */
-async function logged(prepares: readonly Proposal[], separatesCertificates = true) {
+async function logged(prepares: readonly Proposal[]) {
   const dir = mkdtempSync(join(tmpdir(), "destiny-log-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
   const options = { dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1 << 26, failed: () => {} };
   const first = await Store.open(options);
-  const writer = new MessageLog(first, new FrameCache(), separatesCertificates, HASH);
+  const writer = new MessageLog(first, new FrameCache(), HASH);
   for (const message of prepares) writer.append({ instance: INSTANCE, seq: SEQ, message }, false);
   const bytes = first.statistics().pendingBytes;
   await first.close();
   const second = await Store.open(options);
-  const reader = new MessageLog(second, new FrameCache(), separatesCertificates, HASH);
+  const reader = new MessageLog(second, new FrameCache(), HASH);
   const recovered = [...reader.records()].map(({ instance, message }) => encodeFrame(instance, message));
   const served = [...reader.history({ instance: INSTANCE, to: 1, first: SEQ, last: SEQ })].map(
     ({ frame }) => frame,
@@ -68,12 +68,6 @@ test("the value of a lone command is written once too", async () => {
   const { bytes, digests } = await logged([draft, certified(draft)]);
   expect(digests).toEqual(twice(certified(draft)));
   expect(bytes).toBeLessThan(2 * 512);
-});
-
-test("below the feature's level the log has only records that earlier versions read", async () => {
-  const { bytes, digests } = await logged([draftOf(1), certified(draftOf(1))], false);
-  expect(digests).toEqual(twice(certified(draftOf(1))));
-  expect(bytes).toBeGreaterThan(100_000);
 });
 
 test.each([

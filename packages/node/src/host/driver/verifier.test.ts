@@ -101,12 +101,12 @@ describe("a primary's share as the certificate of its Prepare", () => {
   const certificate = keyOf(1).sign(statementOf(claim, preamble, digestOf));
   const prepare = { type: "identity", signer: 1, claim, certificate } as const;
 
-  test("counts only from feature level 4, at which a separate certificate no longer counts", () => {
+  test("counts only with lists of signatures, where a separate certificate does not count", () => {
     const separate = genuine.slice(0, 1);
-    const earlier = openVerifier();
-    const later = openVerifier(new ShareCertificates(preamble));
-    expect([earlier.verify([prepare]), earlier.verify(separate)]).toEqual([[false], [true]]);
-    expect([later.verify([prepare]), later.verify(separate)]).toEqual([[true], [false]]);
+    const other = openVerifier();
+    const lists = openVerifier(new ShareCertificates(preamble));
+    expect([other.verify([prepare]), other.verify(separate)]).toEqual([[false], [true]]);
+    expect([lists.verify([prepare]), lists.verify(separate)]).toEqual([[true], [false]]);
   });
 
   test("is verified once, and is then known to be valid for its own claim only", () => {

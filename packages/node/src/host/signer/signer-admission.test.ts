@@ -187,7 +187,7 @@ test.each<[string, Approving]>([
   },
 );
 
-test("an external signer has the tier T2 or T3, and every other signer a tier that released versions know", async () => {
+test("an external signer has the tier T2 or T3, and every other signer a lower tier", async () => {
   const plain = genesisWith();
   const verdicts: boolean[][] = [];
   for (const tier of TIERS) {
@@ -212,7 +212,7 @@ test("an embedded signer beside external ones is admitted without approvals, and
   );
 });
 
-test("without external signers, an admission with approvals is an unknown command, as in released versions", async () => {
+test("without external signers, an admission with approvals is an unknown command", async () => {
   const plain = genesisWith();
   const subsystem = signerIn(plain, "T1");
   const approved = approve([ann, bob], { subsystem, cluster: clusterOf(plain) });

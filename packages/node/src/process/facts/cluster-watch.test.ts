@@ -25,7 +25,7 @@ test("a refusal of the gateway's own probe tells a caller 403, and not that its 
 
 test("facts that the cluster does not confirm are not current", async () => {
   const fail = () => Promise.reject(new Error("no answer"));
-  const cluster = { featureLevel: 8, replyScheme: { kind: "threshold" } };
+  const cluster = { featureLevel: 9, replyScheme: { kind: "threshold" } };
   const client = { cluster, submit: fail, reader: { read: fail } } as unknown as Client;
   expect(await new ClusterWatch(client, undefined, pino({ enabled: false })).isCurrent()).toBe(false);
 });

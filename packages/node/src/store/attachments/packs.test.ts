@@ -1,3 +1,5 @@
+import { toHex } from "@destiny/core/wire/hex";
+import { mkdirSync } from "node:fs";
 import { randomBytes } from "node:crypto";
 import fs, {
   mkdtempSync,
@@ -19,7 +21,7 @@ import { AttachmentFiles } from "./attachment-files.ts";
 function open() {
   const dir = mkdtempSync(join(tmpdir(), "destiny-packs-"));
   onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  const start = () => new AttachmentFiles(dir, { usesPacks: () => true });
+  const start = () => new AttachmentFiles(dir);
   const paths = () =>
     readdirSync(dir, { recursive: true, encoding: "utf8" })
       .map((name) => join(dir, name))
@@ -210,10 +212,14 @@ test("a pack is synced after each change, and its folder when its name may be ne
   expect(await syncsOf(files.remove([second.id]))).toBe("folder");
 });
 
-test("without packs each object is the file of version 0.8.0, which stays in use with them", async () => {
+test("a small object in a file of its own stays in use", async () => {
   const { dir, start, paths } = open();
-  const object = await put(new AttachmentFiles(dir), 30);
-  expect(paths().map((path) => readFileSync(path))).toEqual([Buffer.concat([object.head, object.content])]);
+  const content = randomBytes(30);
+  const object = await describeContent([content]);
+  const name = toHex(object.id);
+  const folder = join(dir, "attachments", name.slice(0, 2));
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, name), Buffer.concat([object.head, content]));
   expect(await start().isIntact(object)).toBe(true);
   await start().remove([object.id]);
   expect(paths()).toEqual([]);

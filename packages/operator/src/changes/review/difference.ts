@@ -231,7 +231,7 @@ function raiseWarnings(current: Genesis, next: Genesis): string[] {
     `Upgrade these tools to Destiny 0.${featureLevel}.0 or later first, because earlier versions stop at this epoch:`,
     "  followers, mirrors and backups (follow, mirror, export), and what reads their files (audit, calls, rows)",
     "  the commands of operators and administrators, such as status and approve",
-    "Earlier libraries and gateways go on working.",
+    "Libraries and gateways of the release before go on working.",
   ];
 }
 

@@ -34,7 +34,6 @@ test("a choice keeps the part that it does not name, and the default leaves no f
 });
 
 test.each<[string, Partial<Genesis>]>([
-  ["need feature level 6", { parameters: { ...open.parameters, featureLevel: 5 } }],
   ["each auditor once", { history: { readers: "auditors", auditors: [KEY, KEY] } }],
   [
     "cannot be an auditor",
