@@ -19,7 +19,6 @@ const id = z.string().regex(/^[0-9a-f]{64}$/);
 
 export const accounts = defineService({
   name: "accounts",
-  rules: "0.7",
   collections: { accounts: collection<Account>(), bookings: collection<Booking>() },
   founding: z.object({ bank: id }),
   initial: ({ accounts }, { bank }) => accounts.set(bank, { balance: 1_000_000, bookings: 0 }),

@@ -25,7 +25,6 @@ type State = z.infer<typeof founding> & { opened: number; lots: Record<number, L
 
 export const auction = defineService({
   name: "auction",
-  rules: "0.7",
   founding,
   initial: (founders: z.infer<typeof founding>): State => ({ ...founders, opened: 0, lots: {} }),
   events: {

@@ -9,7 +9,6 @@ const payment = z.object({ to: id, amount: z.int().positive() });
 
 export const ledger = defineService({
   name: "ledger",
-  rules: "0.7",
   founding: z.object({ issuer: id }),
   initial: ({ issuer }: { issuer: string }) => ({ issuer, total: 0, balances: {} as Record<string, number> }),
   commands: {

@@ -16,7 +16,6 @@ import {
 
 const v1 = defineService({
   name: "shipments",
-  rules: "0.7",
   collections: { shipments: collection<Tracked & { kilograms: number }>().withIndexes(indexes) },
   events: { registered: byId.extend({ kilograms: z.number() }), delivered: byId, overdue: byId },
   refusals,

@@ -21,7 +21,6 @@ function inGrams<Rest>({ kilograms, ...rest }: Rest & { kilograms: number }) {
 
 const v2 = defineService({
   name: "shipments",
-  rules: "0.7",
   version: 2,
   previous: v1,
   collections: { shipments: collection<Tracked & { grams: number }>().withIndexes(indexes) },

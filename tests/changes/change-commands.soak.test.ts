@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { planAddresses } from "@destiny/node/configuration/addresses";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -158,13 +159,13 @@ function counter(version: string, convert: string): string {
   const file = join(folder, `counter-${version}.mjs`);
   const text = `
     import { defineService } from ${JSON.stringify(import.meta.resolve("destiny"))};
-    const common = { name: "counter", initial: () => ({ count: 0 }), commands: { add: (state) => (state.count += 1) } };
+    const common = { name: "counter", rules: "0.7", initial: () => ({ count: 0 }), commands: { add: (state) => (state.count += 1) } };
     export default defineService({ ...common, version: "${version}", previous: defineService(common), convert: ${convert} });`;
   writeFileSync(file, text);
   return file;
 }
 
-test("the hosts of a cluster of level 2 approve its upgrade one by one, and a new version follows", {
+test("a cluster is raised while a member is down, and a new version follows", {
   timeout: 300_000,
 }, async () => {
   const module = counter("2", "({ count }) => ({ count: 100 * count })");
@@ -172,8 +173,7 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
   const cluster = await TestCluster.start({
     replicas: 4,
     protocol: "dqpbft",
-    parameters: { featureLevel: 2 },
-    schemes: { replies: "threshold" },
+    parameters: { featureLevel: OLDEST_FEATURE_LEVEL },
     admission: [],
     service,
     module,
@@ -181,21 +181,18 @@ test("the hosts of a cluster of level 2 approve its upgrade one by one, and a ne
   try {
     const { local } = cluster;
     mkdirSync("operator");
-    for (const name of ["client.json", "client.key"])
+    for (const name of ["client.json", "client.key", "admin.key"])
       copyFileSync(join(local.directory, name), join("operator", name));
     const where = "--connect operator/client.json";
     await run(`call add ${where}`);
-    expect(await run(`remove 3 ${where}`, 2)).toContain("upgrade first");
     await local.kill(3);
     const drafted = await run(`upgrade --without 3 --out level.json ${where}`);
     expect(drafted).toContain("must get this version of Destiny before it starts again");
-    for (const id of [0, 1, 2]) await run(`approve level.json --config ${local.replicaDirectory(id)}`);
+    await run(`approve level.json --key operator/admin.key ${where}`);
     await run(`change level.json ${where}`);
     expect(await run(`upgrade --service 3 ${where}`, 1)).toContain("no replica has version 3");
 
-    copyFileSync("operator/admin.key", join(local.directory, "admin.key"));
     await local.replace(3);
-    expect(local.genesis.schemes.replies.kind).toBe("multisig");
     await local.add();
     await local.remove(1);
     expect([...local.processes.values()].map(({ id }) => id)).toEqual([0, 4, 2, 3]);

@@ -71,7 +71,7 @@ async function checkVersions(local: LocalCluster, db: Connection, program: strin
   });
 
   const cents: unknown[] = [];
-  for await (const { data } of db.events(v2, { unversioned: 1 })) if (cents.push(data) === 3) break;
+  for await (const { data } of db.events(v2)) if (cents.push(data) === 3) break;
   expect(cents).toEqual([300, 200, 100]);
   const old = db.events(v1);
   expect((await old.next()).value).toMatchObject({ data: 3 });
@@ -121,7 +121,6 @@ test("a service is upgraded, a dead member is replaced, and an export is restore
     replicas: 3,
     service: { name: "shop", version: "1" },
     module: program,
-    parameters: { featureLevel: 3 },
   });
   onTestFinished(() => cluster.close());
   const { local } = cluster;
@@ -132,7 +131,7 @@ test("a service is upgraded, a dead member is replaced, and an export is restore
 
   writeFileSync(program, `${VERSIONS}export default v2;`);
   await Promise.all([0, 1, 2].map((id) => local.stopReplica(id).then(() => local.startReplica(id))));
-  await succeeds("upgrade", "--dir", local.directory, "--program", program, "--features", "4");
+  await succeeds("upgrade", "--dir", local.directory, "--program", program);
   await checkVersions(local, db, program);
 
   await local.kill(2);

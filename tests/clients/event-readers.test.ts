@@ -104,7 +104,7 @@ test("a replica's gateway and destiny gateway serve the events of their own keys
   ]);
 });
 
-test("a request in the form of released clients gets public events, and one for another key is refused", async () => {
+test("a request that names no audience gets public events, and one for another key is refused", async () => {
   const reader = readerWith(cluster.keyFile("other"));
   const request = { filter: ALL_EVENTS, after: 1 };
   expect((await readEventPage(reader, request, {})).events?.map(({ type }) => type)).toEqual(["last"]);

@@ -128,7 +128,6 @@ test("a disclosure proves the content, and a false one is refused", async () => 
   const argument = { id: "other", price: await acme.seal(Price, 2, { entry: "other", readers }), forged };
   const unchecked = defineService({
     name: "sealed-bids",
-    rules: "0.7",
     initial: () => ({}),
     commands: { bid: (_, _bid: typeof argument) => undefined },
   });
@@ -182,7 +181,6 @@ test("no plain price reaches a replica's files", async () => {
   await expect(bids(globex).bid(plain as never)).rejects.toThrow("Nothing was sent");
   const untyped = defineService({
     name: "sealed-bids",
-    rules: "0.7",
     initial: () => ({}),
     commands: { bid: (_, _bid: unknown) => undefined },
   });

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -22,8 +23,11 @@ async function work(db: Db, name: string, goesOn: (round: number) => boolean): P
   return failures;
 }
 
-test("connections with one key get true answers or KEY_IN_USE at level 4, and only true answers after a raise", async () => {
-  const cluster = await TestCluster.start({ replicas: 3, parameters: { featureLevel: 4 } });
+test("connections with one key get true answers before, during and after a raise", async () => {
+  const cluster = await TestCluster.start({
+    replicas: 3,
+    parameters: { featureLevel: OLDEST_FEATURE_LEVEL },
+  });
   onTestFinished(() => cluster.close());
   const { directory } = cluster.local;
   const key = randomBytes(32);
@@ -36,7 +40,7 @@ test("connections with one key get true answers or KEY_IN_USE at level 4, and on
     (await Promise.all(dbs.map((db, i) => work(db, `${name}${i}`, (round) => round < 20)))).flat();
   const first = await open();
   const second = await open();
-  expect((await workAll([first, second], "before")).filter((code) => code !== "KEY_IN_USE")).toEqual([]);
+  expect(await workAll([first, second], "before")).toEqual([]);
 
   const { revision } = await first.range({ prefix: "watched" });
   const watched = first.watch({ prefix: "watched", after: revision })[Symbol.asyncIterator]().next();

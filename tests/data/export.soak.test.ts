@@ -13,13 +13,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { changeCluster } from "@destiny/operator/changes/change-cluster";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { type Connection, connect } from "destiny";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
-import { samplesOf } from "../support/releases/released-samples.ts";
 import notes, { NOTES_FILE } from "../support/services/notes-service.ts";
 import { until } from "../support/until.ts";
 
@@ -236,34 +234,4 @@ test("the export of a killed survivor without a checkpoint has its executed comm
   expect(printed).toContain("NOT certified");
   const { db } = await started(at("found"));
   expect(await db.get("key9")).toBe("9");
-});
-
-/** Exports a replica of a released sample, restores the export, and returns what `init` prints. */
-async function restoreSample(version: string, name: string, ...program: string[]): Promise<string> {
-  const sample = join(await samplesOf(version), name);
-  await done("export", "--config", join(sample, "replica-0"), "--out", at(`${name}.export`), ...program);
-  const from = ["--from", at(`${name}.export`), "--cluster", join(sample, "client.json")];
-  return done("init", ...from, "-n", "3", "--dir", at(name), ...program);
-}
-
-test.for([
-  { version: "0.1.0", name: "dqpbft-4", level: 1, more: { "a/b c%d": "value of a/b c%d" } },
-  { version: "0.2.0", name: "kv-destiny-3", level: 2, more: { counter: "209", gone: undefined } },
-])(
-  "the released store $name is restored at the newest feature level",
-  async ({ version, name, level, more }) => {
-    expect(await restoreSample(version, name)).toContain(`raised from ${level} to ${NEWEST_FEATURE_LEVEL}`);
-    const { db } = await started(at(name));
-    for (const [key, value] of Object.entries({ alpha: "second", empty: "", ...more }))
-      expect(await db.get(key)).toBe(value);
-    expect(await firstOf(2_001, db.entries({ prefix: "load-", keysOnly: true }))).toHaveLength(2_000);
-  },
-);
-
-test("a released service is restored at its own feature level, with the commands after its checkpoint", async () => {
-  const program = ["--program", join(await samplesOf("0.2.0"), "shelves.mjs")];
-  expect(await restoreSample("0.2.0", "shelves-dqpbft-4", ...program)).toContain("kept at 2");
-  await started(at("shelves-dqpbft-4"));
-  const printed = await done("call", "summary", "--dir", at("shelves-dqpbft-4"));
-  expect(JSON.parse(printed)).toEqual({ pages: 477_556, size: 791 });
 });

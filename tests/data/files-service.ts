@@ -4,7 +4,6 @@ import { type Attachment, attachment, command, defineService } from "destiny";
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
 export default defineService({
   name: "files",
-  rules: "0.7",
   initial: () => ({ files: {} as Record<string, Attachment> }),
   attachments: { mayDownload: (_state, { uploader }, { caller }) => uploader === caller },
   commands: {

@@ -7,49 +7,39 @@ import {
   describeProgram,
   describeRestoredProgram,
 } from "@destiny/operator/local/describe-program";
-import { afterAll, expect, onTestFinished, test, vi } from "vitest";
+import { afterAll, expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-founding-"));
 symlinkSync(fileURLToPath(new URL("../../node_modules", import.meta.url)), join(folder, "node_modules"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-function programWith(top: string, rules: string, encoding: BufferEncoding = "utf8"): string {
+function programWith(top: string, encoding: BufferEncoding = "utf8"): string {
   const path = join(folder, "service.mjs");
   const text = `${top}\nimport { defineService } from "destiny";
-    export default defineService({ name: "shop", rules: "${rules}", initial: () => ({ name: "Müller" }), commands: {} });`;
+    export default defineService({ name: "shop", initial: () => ({ name: "Müller" }), commands: {} });`;
   writeFileSync(path, text, encoding);
   return path;
 }
 
 test("a founding refuses a program that no replica would start, also after an export", async () => {
-  const program = programWith(
-    'import { DestinyError } from "destiny"; export const kept = DestinyError;',
-    "0.6",
-  );
+  const program = programWith('import { DestinyError } from "destiny"; export const kept = DestinyError;');
   for (const describe of [describeProgram, describeRestoredProgram])
-    await expect(describe(program)).rejects.toThrow(/cannot run under the rules "0.6".*DestinyError/);
+    await expect(describe(program)).rejects.toThrow(/cannot run.*DestinyError/);
 });
 
 test.each([
   ["latin1", "", 3],
   ["utf16le", "\uFEFF", 1],
 ] as const)("a founding refuses a source in %s", async (encoding, mark, line) => {
-  const program = programWith(mark, "0.7", encoding);
+  const program = programWith(mark, encoding);
   await expect(describeProgram(program)).rejects.toThrow(
     `line ${line} of ${program} has a letter in another encoding`,
   );
 });
 
-test("under earlier rules, a founding only warns of the encoding", async () => {
-  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
-  onTestFinished(() => write.mockRestore());
-  expect(await describeProgram(programWith("", "0.6", "latin1"))).toMatchObject({ name: "shop" });
-  expect(write).toHaveBeenCalledWith(expect.stringMatching(/^warning: line 3 .*UTF-8/));
-});
-
 test("a founding translates the program for the replicas on its own machine, and for no others", async () => {
-  const module = programWith('console.error("the shop loads");', "0.7");
+  const module = programWith('console.error("the shop loads");');
   const plan = { module, ...(await describeFirstProgram(module, undefined, [])) };
   const here = await TestCluster.make(plan);
   onTestFinished(() => here.close());

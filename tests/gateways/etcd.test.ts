@@ -5,12 +5,6 @@ import { get as getHttp } from "node:http";
 import { get as getHttps } from "node:https";
 import { join } from "node:path";
 import { text as readAll } from "node:stream/consumers";
-import { readEventPage, readLogFacts } from "@destiny/client/events/read-log";
-import { transactionOf } from "@destiny/client/store/parse-transaction";
-import { present } from "@destiny/core/kernel/invariant";
-import { encodeRequest } from "@destiny/core/key-value/requests";
-import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
-import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { openEtcdServer } from "@destiny/gateway/etcd/etcd-server";
 import { EtcdStore } from "@destiny/gateway/etcd/etcd-store";
 import { KvService } from "@destiny/gateway/etcd/kv-service";
@@ -195,29 +189,6 @@ test("binary keys come back in their order from ranges, leases and watches, and 
 
   await native.put("bin/text", "1");
   expect((await native.watch({ prefix: "bin/", after }).next()).value).toMatchObject({ key: "bin/text" });
-});
-
-test("a client that asks as 0.4.0 does is told to upgrade for a large value, and gets no event of a binary key", async () => {
-  const current = await cluster.client();
-  const old = present(current.openWithoutSession(), "a client without a session");
-  const { newest: after } = await readLogFacts(old.reader);
-  await client.put(Buffer.from("old/b\xc3", "latin1")).value("v");
-  await client.put("old/fits").value("v".repeat(VALUE_BYTES_MAX));
-  await client.put("old/large").value("v".repeat(VALUE_BYTES_MAX + 1));
-  const ask = async (asker: typeof old, step: object) => {
-    const request = encodeRequest(transactionOf({ success: [step] }));
-    const [outcome] = (await asker.submit(encodeOperation(OperationKind.Query, request))).outcomes;
-    return outcome?.ok || outcome?.text;
-  };
-  expect(await ask(old, { get: "old/fits" })).toBe(true);
-  for (const step of [{ get: "old/large" }, { range: { prefix: "old/l" } }]) {
-    expect(await ask(old, step)).toContain("upgrade the library");
-    expect(await ask(current, step)).toBe(true);
-  }
-  const filter = { key: Buffer.from("old/b"), isPrefix: true };
-  const pageFor = (audience?: "everyone") => readEventPage(old.reader, { filter, after, audience }, {});
-  expect((await pageFor("everyone")).events).toHaveLength(1);
-  expect((await pageFor()).events).toEqual([]);
 });
 
 test("the gateway is the only member, has a status, and needs the token", async () => {

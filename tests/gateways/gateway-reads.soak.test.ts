@@ -126,8 +126,6 @@ test("destiny gateway serves the store, and hundreds of its puts or gets share o
     ).json();
     const proven = await verifyReceipt(receipt, cluster.local.directory);
     expect(proven).toMatchObject({ name: "put", args: { key: "other", value: "new" } });
-    // Libraries before 0.5.0 cannot verify a reply that names a session.
-    if (gateway !== url) expect(receipt).not.toHaveProperty("reply.request");
   }
   expect(await takeEvents(watch, 1)).toMatchObject([{ type: "put", key: "other", value: "new" }]);
   expect(await (await fetch(`${url}/kv/other?consistency=local`)).text()).toBe("new");

@@ -1,6 +1,7 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { verifyReceipt } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
@@ -10,7 +11,7 @@ import { destiny } from "../support/command.ts";
 import { NOTES_FILE } from "../support/services/notes-service.ts";
 import { until } from "../support/until.ts";
 
-// `destiny gateway` in front of older clusters, through a change of epoch and through an outage.
+// `destiny gateway` through a change of epoch and through an outage.
 
 const timeout = 300_000;
 const NOTES = { module: NOTES_FILE, service: { name: "notes", version: "3" } };
@@ -35,24 +36,23 @@ async function started(plan: TestPlan) {
   return { cluster, directory, flags, open };
 }
 
-test("at feature level 3 the gateway needs the program, and follows the cluster to the newest level", {
+test("the gateway follows the cluster through a raise, and updates its copy of client.json", {
   timeout,
 }, async () => {
-  const { directory, open } = await started({ ...NOTES, parameters: { featureLevel: 3 } });
+  const { directory, open } = await started({ parameters: { featureLevel: OLDEST_FEATURE_LEVEL } });
   const first = JSON.parse(readFileSync(join(directory, "client.json"), "utf8"));
-  const told = await open("--program", NOTES_FILE);
-  expect((await told.ask("POST /call/add", NOTE))[0]).toBe(200);
-  await told.command.interrupt();
-
   const copy = join(directory, "copy.json");
   writeFileSync(copy, JSON.stringify(first));
   const { ask } = await open("--connect", copy);
-  expect(await ask("POST /call/all")).toEqual([404, expect.stringContaining("--program")]);
+  expect((await ask("PUT /kv/a", "one"))[0]).toBe(201);
   expect(await destiny("upgrade", "--dir", directory)).toMatchObject({ code: 0 });
-  await until("the gateway knows the calls", async () => (await ask("POST /call/all"))[1] === '["one"]\n');
-  expect(JSON.parse(readFileSync(copy, "utf8"))).toMatchObject({ epoch: 1 });
-  const [, receipt] = await ask("POST /receipts/call/all");
-  expect(await verifyReceipt(JSON.parse(receipt), first)).toMatchObject({ outcome: { value: ["one"] } });
+  expect(await ask("GET /kv/a")).toEqual([200, "one"]);
+  await until("the copy is of epoch 1", () => JSON.parse(readFileSync(copy, "utf8")).epoch === 1);
+  const [, receipt] = await ask("PUT /receipts/kv/a", "two");
+  expect(await verifyReceipt(JSON.parse(receipt), first)).toMatchObject({
+    name: "put",
+    args: { key: "a", value: "two" },
+  });
 });
 
 test("the gateway describes a new version of the service, and answers 403 once its key is removed", {
@@ -90,20 +90,14 @@ export default defineService({ name: "s", version: 2, previous, initial: () => (
   );
 });
 
-test.each<[string, TestPlan, number]>([
-  ["feature level 2", { parameters: { featureLevel: 2 } }, 501],
-  ["plain replies", { protocol: "dqpbft", replicas: 4, parameters: { replies: "plain" } }, 200],
-])(
-  "with %s the gateway serves the store, and refuses receipts",
-  { timeout },
-  async (_, plan, rangeStatus) => {
-    const { ask } = await (await started(plan)).open();
-    expect(await ask("PUT /receipts/kv/a", "one")).toEqual([501, expect.stringContaining("unsupported")]);
-    expect(await ask("PUT /kv/a", "two")).toEqual([201, ""]);
-    expect(await ask("GET /kv/a")).toEqual([200, "two"]);
-    expect((await ask("GET /kv?prefix=a"))[0]).toBe(rangeStatus);
-  },
-);
+test("with plain replies the gateway serves the store, and refuses receipts", { timeout }, async () => {
+  const plan = { protocol: "dqpbft", replicas: 4, parameters: { replies: "plain" } } as const;
+  const { ask } = await (await started(plan)).open();
+  expect(await ask("PUT /receipts/kv/a", "one")).toEqual([501, expect.stringContaining("unsupported")]);
+  expect(await ask("PUT /kv/a", "two")).toEqual([201, ""]);
+  expect(await ask("GET /kv/a")).toEqual([200, "two"]);
+  expect((await ask("GET /kv?prefix=a"))[0]).toBe(200);
+});
 
 test("a repeat gets the outcome of a command that was sent during an outage", { timeout }, async () => {
   const { cluster, open } = await started(NOTES);
@@ -118,10 +112,10 @@ test("a repeat gets the outcome of a command that was sent during an outage", { 
   expect(await add()).toEqual([200, expect.stringContaining('"count":1')]);
 });
 
-test("idempotency keys hold across a raise to level 5 and with --former-key, and expire", {
+test("idempotency keys hold across a raise and with --former-key, and expire", {
   timeout,
 }, async () => {
-  const { directory, open } = await started({ parameters: { featureLevel: 4 } });
+  const { directory, open } = await started({ parameters: { featureLevel: OLDEST_FEATURE_LEVEL } });
   const oldKey = join(directory, "old.key");
   const newKey = join(directory, "new.key");
   for (const each of [oldKey, newKey]) createClientKey(each);
@@ -132,7 +126,6 @@ test("idempotency keys hold across a raise to level 5 and with --former-key, and
   expect((await destiny("upgrade", "--dir", directory)).code).toBe(0);
   await first.ask("PUT /kv/other");
   expect([await put(first, "before"), await put(first, "after")]).toEqual([201, 201]);
-  expect(readFileSync(`${oldKey}.idempotency`, "utf8")).not.toContain("after");
 
   const second = await open("--key", newKey, "--former-key", oldKey);
   expect([await put(second, "before"), await put(second, "after")]).toEqual([201, 201]);
@@ -142,7 +135,7 @@ test("idempotency keys hold across a raise to level 5 and with --former-key, and
 });
 
 test("a wrong flag or file ends the gateway with status 2 and the cause", { timeout }, async () => {
-  const { directory, flags, open } = await started();
+  const { directory, flags, open } = await started({});
   const file = join(directory, "genesis.json");
   const taken = new URL((await open()).url).host;
   const cases = [

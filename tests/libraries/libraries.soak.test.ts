@@ -14,7 +14,7 @@ beforeAll(async () => {
   await promisify(execFile)("npm", args, { cwd: FOLDER, env: downloadEnvironment() });
 }, HANG_MILLIS);
 
-test.concurrent.each(["plain", "collections", "released-rules", "newest-rules"])(
+test.concurrent.each(["plain", "collections"])(
   "popular packages give their usual results or fail with the cause, in the service %s",
   async (service) => {
     expect(await run(FOLDER, process.execPath, "compare.mjs", service)).toMatch(/^compared \d{3} calls\n$/);

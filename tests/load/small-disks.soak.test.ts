@@ -1,7 +1,8 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { join } from "node:path";
-import { newClusterParameters, type Parameters } from "@destiny/core/parameters";
+import { newClusterParameters } from "@destiny/core/parameters";
 import { createClientKey } from "@destiny/node/configuration/key-files";
+import { PACKED_BYTES_MAX } from "@destiny/node/store/attachments/pack";
 import { connect } from "destiny";
 import { Etcd3 } from "etcd3";
 import { expect, onTestFinished, test } from "vitest";
@@ -18,8 +19,8 @@ const PATIENCE = { timeoutMillis: 120_000 };
 const NOISE = randomBytes(2 * MIB);
 
 /** A cluster with the defaults of `destiny init`, so without a quota and with logs that exceed the disks. */
-async function open(chosen: Partial<Parameters> = {}) {
-  const cluster = await TestCluster.make({ replicas: 3, parameters: newClusterParameters(3, chosen) });
+async function open() {
+  const cluster = await TestCluster.make({ replicas: 3, parameters: newClusterParameters(3) });
   onTestFinished(() => cluster.close());
   const disks = new SmallDisks(cluster.local, DISK_BYTES);
   onTestFinished(() => disks.close());
@@ -123,26 +124,7 @@ test.runIf(CAN_MOUNT)(
 );
 
 test.runIf(CAN_MOUNT)(
-  "a cluster of level 5 whose events have filled its disks takes writes again after --limit-storage",
-  { timeout: 900_000 },
-  async () => {
-    const { disks, directory, db } = await open({ featureLevel: 5 });
-    await db.range({ prefix: "" });
-    const put = (key: string) => db.put(key, NOISE.subarray(0, 200_000)).then(() => "ok", String);
-    for (let refused = 0; refused < 50;) {
-      refused = (await put("a")).includes("disks are nearly full") ? refused + 1 : 0;
-      expect(disks.ended).toEqual([]);
-    }
-
-    expect(await destiny("upgrade", "--limit-storage", "--dir", directory)).toMatchObject({ code: 0 });
-    for (let round = 0; round < 400; round += 1)
-      expect(await put(`key ${round % 50}`), `put ${round}`).toBe("ok");
-    expect(disks.ended).toEqual([]);
-  },
-);
-
-test.runIf(CAN_MOUNT)(
-  "a cluster of level 8 whose attachments take the inodes refuses uploads, restarts, and erases",
+  "a cluster whose attachments take the inodes refuses uploads, restarts, and erases",
   { timeout: 900_000 },
   async () => {
     const program = join(import.meta.dirname, "../data/files-service.ts");
@@ -150,7 +132,7 @@ test.runIf(CAN_MOUNT)(
       replicas: 3,
       module: program,
       service: { name: "files", version: "1" },
-      parameters: newClusterParameters(3, { featureLevel: 8 }),
+      parameters: newClusterParameters(3),
     });
     onTestFinished(() => cluster.close());
     const disks = new SmallDisks(cluster.local, DISK_BYTES, 700);
@@ -162,7 +144,7 @@ test.runIf(CAN_MOUNT)(
     const kept: string[] = [];
     const errors = new Set<string>();
     const add = async (): Promise<void> => {
-      const file = await db.upload("A. Person");
+      const file = await db.upload("x".repeat(PACKED_BYTES_MAX + 1));
       await files(db).keep(file);
       kept.push(file.attachment);
     };

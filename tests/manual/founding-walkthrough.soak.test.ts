@@ -125,7 +125,7 @@ async function checkRights(page: FoundingPage): Promise<void> {
   const keyOf = (i: number, name: string): string => `--key ${join(page.project(`admin${i}`), "keys", name)}`;
   expect(await destiny(`call newest ${keyOf(1, "client.key")}`)).toMatch(/"buyer": ?"org0"/);
 
-  // The manual of version 0.5.0 has the program approved in a first change.
+  // A change needs the approvals of two administrators.
   const program = "--program service/tenders.ts";
   await destiny(`upgrade ${program} --out change.json`);
   await destiny(`approve change.json ${program} ${keyOf(1, "admin.key")}`);

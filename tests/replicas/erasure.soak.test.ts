@@ -11,8 +11,8 @@ import { until } from "../support/until.ts";
 const SECRET = "a value that must disappear";
 const ERASED = ["history", "compacted", "replies", "audit"];
 
-test("after a raise from level 5, the manual's steps erase a value from all files, and lose no later event", async () => {
-  const cluster = await TestCluster.start({ replicas: 3, parameters: { featureLevel: 5 } });
+test("the manual's steps erase a value from all files, and lose no later event", async () => {
+  const cluster = await TestCluster.start({ replicas: 3 });
   onTestFinished(() => cluster.close());
   const { directory } = cluster.local;
   const run = async (...args: string[]): Promise<string> => {
@@ -28,10 +28,6 @@ test("after a raise from level 5, the manual's steps erase a value from all file
   await db.put("password", SECRET);
   expect(await db.get("password")).toBe(SECRET);
   await db.delete("password");
-  expect((await destiny("quota", "--events", "0", "--dir", directory)).stderr).toContain(
-    "needs feature level 6",
-  );
-  await run("upgrade");
   await expect
     .poll(() => filesWith(SECRET, join(directory, "replica-0")).join(), { timeout: 60_000 })
     .toMatch(/audit.*nodes\.dat/);

@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 
 const built = (path: string): URL => new URL(`../../packages/${path}.js`, import.meta.url);
@@ -13,7 +14,7 @@ function resultOf(body: string): unknown {
     const defined = defineService({ name: "s", collections: { notes: collection() }, commands: { run } });
     hardenWhenShared();
     shareBuiltIns();
-    const service = guardService(defined.create(), { featureLevel: 3 }, () => undefined);
+    const service = guardService(defined.create(), { featureLevel: ${NEWEST_FEATURE_LEVEL} }, () => undefined);
     process.stdout.write(service.apply(defined.command("run", { list: [1] })));`;
   const { stdout, stderr } = spawnSync(process.execPath, ["--input-type=module", "--eval", program], {
     encoding: "utf8",

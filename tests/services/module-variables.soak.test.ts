@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Random } from "@destiny/core/kernel/random";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { describeFirstProgram } from "@destiny/operator/local/describe-program";
@@ -35,9 +36,7 @@ test.each(VARIANTS)(
   "replicas agree whatever modules keep, with unordered reads, a restart and a state transfer: variant %i",
   async (variant) => {
     const random = new Random(FIRST_SEED + variant - 1);
-    const module = writeProgram(
-      rememberingService(random, variant % 2 === 1, variant <= 2 ? "0.7" : undefined),
-    );
+    const module = writeProgram(rememberingService(random, variant % 2 === 1));
     const service = { name: "remembering", version: "1" };
     // A replica that has missed more than the window fetches the state.
     const parameters = { checkpointPeriod: PERIOD, orderWindow: 2 * PERIOD };
@@ -86,7 +85,7 @@ test.each(VARIANTS)(
     const isRaised = variant % 2 === 1;
     // As if the program had got its port after the founding.
     const isEdited = variant === 6;
-    const parameters = { checkpointPeriod: PERIOD, ...(isRaised && { featureLevel: 5 }) };
+    const parameters = { checkpointPeriod: PERIOD, ...(isRaised && { featureLevel: OLDEST_FEATURE_LEVEL }) };
     const cluster = await TestCluster.start({
       replicas: 3,
       parameters,

@@ -4,7 +4,7 @@ import { Command } from "../support/command.ts";
 import { EditableService } from "../support/services/editable-service.ts";
 
 test("a replica names the option of Node with which it does not start", async () => {
-  using service = new EditableService("", "0.7");
+  using service = new EditableService("");
   const cluster = await TestCluster.make({ replicas: 3, ...service.plan });
   onTestFinished(() => cluster.close());
   const args = ["start", "--config", cluster.local.replicaDirectory(0), "--program", service.plan.module];

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { afterAll, expect, test } from "vitest";
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-mistakes-"));
@@ -16,31 +17,30 @@ function node(...args: string[]) {
 }
 
 /** Runs one command in a process of its own, because unhandled errors concern the whole process. */
-function runCommand(featureLevel: number, body: string, afterwards = "", ...options: string[]) {
+function runCommand(body: string, afterwards = "", ...options: string[]) {
   const program = `${DEFINE}
     import { guardService } from "${built("runtime/dist/execution/guard-service")}";
     const fail = async () => { await null; throw new Error("late"); };
     const defined = defineService({ name: "s", initial: () => ({ n: 0 }), commands: { run(state) { ${body} } } });
-    const service = guardService(defined.create(), { featureLevel: ${featureLevel} }, (level) => console.log(level));
+    const service = guardService(defined.create(), { featureLevel: ${NEWEST_FEATURE_LEVEL} }, (level) => console.log(level));
     service.apply(defined.command("run"));
     ${afterwards}`;
   return node(...options, "--input-type=module", "--eval", program);
 }
 
 test.each([
-  [2, "fail();"],
-  [3, "fail();"],
-  [3, "(async () => { await null; await null; fail(); })();"],
-  [3, "process.nextTick(() => { state.n = 1; });"],
-  [3, 'process.nextTick(() => { throw new Error("late"); });'],
-])("a late error of a service is logged and does not end the process: level %i, %s", (level, body) => {
-  expect(runCommand(level, body)).toMatchObject({ status: 0, stdout: "error\n" });
+  "fail();",
+  "(async () => { await null; await null; fail(); })();",
+  "process.nextTick(() => { state.n = 1; });",
+  'process.nextTick(() => { throw new Error("late"); });',
+])("a late error of a service is logged and does not end the process: %s", (body) => {
+  expect(runCommand(body)).toMatchObject({ status: 0, stdout: "error\n" });
 });
 
 const STRICT = "--unhandled-rejections=strict";
 
 test(`rejected promises of a service do not end a process with ${STRICT}`, () => {
-  const result = runCommand(3, "fail(); Promise.reject(1);", "", STRICT);
+  const result = runCommand("fail(); Promise.reject(1);", "", STRICT);
   expect(result).toMatchObject({ status: 0, stdout: "error\nerror\n" });
 });
 
@@ -50,7 +50,7 @@ test.each([
   ["await fail();", []],
   ['setTimeout(() => { throw new Error("late"); });', []],
 ])("an unhandled error of the replica still ends the process: %s %j", (afterwards, options) => {
-  const result = runCommand(3, "fail().catch(() => {}); Promise.reject(1);", afterwards, ...options);
+  const result = runCommand("fail().catch(() => {}); Promise.reject(1);", afterwards, ...options);
   expect(result).toMatchObject({ status: 1, stderr: expect.stringContaining("Error: late") });
 });
 

@@ -63,7 +63,7 @@ function edit(version: number): void {
 import { withTax } from "tax";
 import { FEE } from "./constants.mjs";
 export default defineService({
-  name: "registry", rules: "0.7", version: ${version}, collections: { fees: collection() },
+  name: "registry", version: ${version}, collections: { fees: collection() },
   ${version > 1 ? 'fromPrevious: "unchanged",' : ""}
   ${version === 3 ? "convertEach: { fees: (euros) => euros * 100 }," : ""}
   commands: {
@@ -82,7 +82,7 @@ function saveOtherProgram(): void {
     "other/registry.mjs",
     `import { collection, defineService } from "destiny";
 const next = (previous, version) => defineService({
-  name: "registry", rules: "0.7", version, previous, collections: { fees: collection() }, commands: { transfer: () => 0 },
+  name: "registry", version, previous, collections: { fees: collection() }, commands: { transfer: () => 0 },
 });
 export default [1, 2, 3].reduce(next, undefined);`,
   );

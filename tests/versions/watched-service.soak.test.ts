@@ -177,10 +177,9 @@ test("a syntax error in an import is shown with its line, and the old code goes 
   await expectAllToRun("a");
 });
 
-test("an edit that its rules refuse is shown with the cause", async () => {
-  const exported = 'defineService({ ...rules, rules: "0.6" })';
+test("an edit that reads the clock while it loads is shown with the cause", async () => {
   save("label.mjs", labelled("a"));
-  await edit("service.ts", serviceWith({ ...SECOND, exported, setting: "Date.now();" }), "uses the clock");
+  await edit("service.ts", serviceWith({ ...SECOND, setting: "Date.now();" }), "uses the clock");
   await edit("service.ts", serviceWith(SECOND), "the files have the code that is in force");
 });
 

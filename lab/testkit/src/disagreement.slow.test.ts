@@ -38,22 +38,19 @@ class Comparing extends Simulation<Ledger> {
   }
 }
 
-function run(protocol: Protocol, parameters: Partial<Parameters>, commands: string[], micros: number) {
+function run(protocol: Protocol, parameters: Partial<Parameters>, commands: string[], losesAsks = false) {
   const service = (self: number): Ledger => (self === 3 ? new OtherLedger() : new Ledger());
   const cluster = new Comparing({ protocol, n: 4, seed: 1, parameters, service, retryMicros: 200_000 });
-  cluster.recordLetters();
+  cluster.drop(({ instance, message }) => losesAsks && instance === ROOT && message instanceof ResultsAsk);
   const client = cluster.addClient(0);
   client.submit([commandOf("same")]);
   cluster.run(1_100_000);
   client.submit(commands.map(commandOf));
   try {
-    cluster.run(micros);
+    cluster.run(losesAsks ? 2_000_000 : 500_000);
   } catch (error) {
     if (!(error instanceof Disagreement)) throw error;
-    const asks = cluster.sent.filter(
-      ({ instance, message }) => instance === ROOT && message instanceof ResultsAsk,
-    );
-    return { ...error.difference, asks };
+    return error.difference;
   }
   throw new Error("no replica has stopped");
 }
@@ -62,15 +59,15 @@ test.each(CATALOGUE)(
   "$name: a replica with another result stops, and knows the first such call",
   (protocol) => {
     for (const replies of ["plain", "proven"] as const) {
-      const { kind, peers, call } = run(protocol, { replies }, ["a", "odd 1", "odd 2"], 500_000);
+      const { kind, peers, call } = run(protocol, { replies }, ["a", "odd 1", "odd 2"]);
       expect([kind, peers.length, peers.includes(3)]).toEqual(["result", 2, false]);
       expect([...(call?.operation ?? [])]).toEqual([...commandOf("odd 1")]);
     }
   },
 );
 
-test.each(CATALOGUE)("$name: proofs show the difference without a question", (protocol) => {
-  const { peers, call, asks } = run(protocol, { replies: "proven" }, ["odd"], 2_000_000);
-  expect([peers.length, peers.includes(3), asks]).toEqual([2, false, []]);
+test.each(CATALOGUE)("$name: proofs show the difference while all questions are lost", (protocol) => {
+  const { peers, call } = run(protocol, { replies: "proven" }, ["odd"], true);
+  expect([peers.length, peers.includes(3)]).toEqual([2, false]);
   expect([...(call?.operation ?? [])]).toEqual([...commandOf("odd")]);
 });

@@ -1,4 +1,4 @@
-// `node compare.mjs plain|collections|newest-rules` prints each use whose outcome is not the expected one.
+// `node compare.mjs plain|collections` prints each use whose outcome is not the expected one.
 import { inspect, isDeepStrictEqual } from "node:util";
 import { startCluster, testService } from "destiny/testing";
 import { AGREED, FAILING, newOrder, USES } from "./uses.mjs";

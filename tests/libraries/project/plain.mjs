@@ -1,7 +1,7 @@
 import { defineService } from "destiny";
 import { newOrder, USES } from "./uses.mjs";
 
-export const members = {
+export const service = defineService({
   name: "plain",
   initial: () => ({ order: newOrder() }),
   commands: {
@@ -12,6 +12,4 @@ export const members = {
       return [USES[use](order), order];
     },
   },
-};
-
-export const service = defineService(members);
+});

@@ -20,7 +20,6 @@ async function programOf({ project }: Consortium, organisation: string) {
   onTestFinished(() => db.close());
   const service = defineService({
     name: "registry",
-    rules: "0.7" as const,
     initial: () => ({}),
     commands: { claim: (_, _claim: Claim) => null, forget: (_, _id: string) => null },
     queries: { claimOf: (_, _id: string) => ({}) as Claim },

@@ -74,7 +74,6 @@ async function signIn({ provider, gateway }: Office, name: string) {
 function firstVersion({ defineService, event }: typeof Destiny) {
   return defineService({
     name: "registry",
-    rules: "0.7" as const,
     initial: () => ({}),
     events: { registered: event<{ id: string }>() },
     commands: { register: (_, _parcel: object) => "" },

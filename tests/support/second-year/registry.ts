@@ -13,7 +13,6 @@ const Claim = z.object({ id: z.string(), amount: sealed("amount", z.int()), witn
 
 export default defineService({
   name: "registry",
-  rules: "0.7",
   version: "1",
   roles: ["clerk"],
   collections: {

@@ -15,7 +15,7 @@ function createCache() {
 
 const cache = createCache();
 
-/** A counter as written for 0.5.0: it names no rules, and its command clears the cache of its query. */
+/** A counter whose command clears the cache of its query. */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "cached",

@@ -3,7 +3,6 @@ import { collection, defineService } from "destiny";
 
 export default defineService({
   name: "costly",
-  rules: "0.7",
   collections: { counters: collection() },
   commands: {
     increaseAll({ counters }) {

@@ -53,7 +53,7 @@ export function costlyService(random: Random): string {
     const generated = new Function("f", "n", "return f(n)");
     const nest = (n) => JSON.parse("[".repeat(n + 1) + "]".repeat(n + 1));
     export default defineService({
-      name: "costly", rules: "0.7", collections: { rows: collection() },
+      name: "costly", collections: { rows: collection() },
       commands: { ${commands.join("\n")} order: command(z.array(line), () => null) },
     });`;
 }

@@ -6,7 +6,7 @@ import { onTestFinished } from "vitest";
 /** Each level of the recursion has all arguments on the stack. */
 const SOURCE = `import { defineService } from "destiny";
   const largest = (levels, ...values) => (levels > 0 ? largest(levels - 1, ...values) : Math.max(...values));
-  export default defineService({ name: "deep", rules: "0.7", initial: () => ({}),
+  export default defineService({ name: "deep", initial: () => ({}),
     commands: { largest: (_, levels) => largest(levels, ...Array(42_000).fill(7)), one: () => 1 } });`;
 
 /** The name and version of the service of {@link writeDeepService}. */

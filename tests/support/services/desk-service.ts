@@ -5,7 +5,7 @@ import { z } from "zod";
 /** The path of this file, for `--program`. */
 export const DESK_FILE: string = fileURLToPath(import.meta.url);
 
-const model = defineModel({ rules: "0.7", roles: ["clerk"], initial: () => ({ filed: [] as string[] }) });
+const model = defineModel({ roles: ["clerk"], initial: () => ({ filed: [] as string[] }) });
 const writing = model.part({
   commands: {
     file: command({ role: "clerk", argument: z.string() }, ({ filed }, text, { callerName, user, roles }) =>

@@ -4,7 +4,6 @@ import { command, defineService, event } from "destiny";
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
 export default defineService({
   name: "diary",
-  rules: "0.7",
   roles: ["clerk", "editor"],
   initial: () => ({ counts: {} as Record<string, number> }),
   events: { written: event<{ count: number; at: number }>() },

@@ -19,10 +19,7 @@ export class EditableService {
   /** The part of a test cluster's plan that runs this service. */
   readonly plan = { module: join(this.#folder, "service.mjs"), service: ID };
 
-  readonly #members: string;
-
-  constructor(body: string, rules?: string) {
-    this.#members = rules === undefined ? "" : `rules: "${rules}",`;
+  constructor(body: string) {
     this.edit(body);
   }
 
@@ -31,7 +28,7 @@ export class EditableService {
       this.plan.module,
       `import { defineService } from ${JSON.stringify(LIBRARY)};
       export default defineService({
-        name: "editable",${this.#members}
+        name: "editable",
         initial: () => ({ calls: 0, value: 0 }),
         commands: { edited(state, _, context) { ${body} }, count: (state) => ++state.calls },
       });`,

@@ -8,7 +8,6 @@ const Entry = z.object({ number: z.int(), amount: z.number() });
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
 export default defineService({
   name: "entries",
-  rules: "0.7",
   roles: ["clerk"],
   collections: {
     entries: collection<{ amount: number; displaced: number }>()

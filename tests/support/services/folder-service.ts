@@ -15,7 +15,6 @@ export const Offer = sealedAttachment("offer");
 // biome-ignore lint/style/noDefaultExport: replicas load the default export.
 export default defineService({
   name: "folder",
-  rules: "0.7",
   initial: () => ({
     files: {} as Record<string, Attachment>,
     offers: {} as Record<string, SealedAttachment>,

@@ -45,6 +45,5 @@ export default defineService({
       return sum;
     },
   },
-  rules: "0.7",
   limits: { work: 2_000 },
 });

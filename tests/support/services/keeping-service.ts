@@ -8,7 +8,6 @@ let kept: { total?: number; size?: number; first?: string } = {};
 /** A service whose command clears the caches of its queries. */
 export const keeping = defineService({
   name: "keeping",
-  rules: "0.7",
   collections: { items: collection<{ price: number }>().withIndexes({ byPrice: ({ price }) => price }) },
   commands: {
     add({ items }, price: number) {
@@ -35,7 +34,6 @@ export const keeping = defineService({
 
 export const keepingPlain = defineService({
   name: "keeping-plain",
-  rules: "0.7",
   initial: () => ({ names: ["first"] }),
   commands: {},
   queries: { first: (state) => (kept.first ??= state.names.join()) },

@@ -3,4 +3,4 @@ import { defineService } from "destiny";
 
 export const load = () => import("node:os");
 
-export const late = defineService({ name: "late", rules: "0.7", initial: () => ({}), commands: {} });
+export const late = defineService({ name: "late", initial: () => ({}), commands: {} });

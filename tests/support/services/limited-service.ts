@@ -9,7 +9,6 @@ function countTo(end: number): number {
 /** Stores numbers, and has a low limit of work. */
 export const first = defineService({
   name: "limited",
-  rules: "0.7",
   limits: { work: 1_000 },
   collections: { numbers: collection<number>() },
   commands: {
@@ -25,7 +24,6 @@ export const second = defineService({
   name: "limited",
   version: 2,
   previous: first,
-  rules: "0.7",
   limits: { work: 1_000 },
   collections: { numbers: collection<number>() },
   convertEach: { numbers: countTo },

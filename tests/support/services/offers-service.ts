@@ -7,7 +7,6 @@ const Price = sealed("price", z.int());
 // biome-ignore lint/style/noDefaultExport: replicas load the default export
 export default defineService({
   name: "offers",
-  rules: "0.7",
   roles: ["clerk", "viewer"],
   collections: { offers: collection(z.object({ price: Price })), prices: collection(Price) },
   commands: {

@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { run } from "../shell.ts";
 
 const built = (path: string): URL => new URL(`../../../packages/${path}.js`, import.meta.url);
@@ -5,7 +6,7 @@ const built = (path: string): URL => new URL(`../../../packages/${path}.js`, imp
 /** What {@link checksumOfPowers} gives under Node 20. Later versions by themselves compute some of the powers differently. */
 export const POWERS_OF_NODE_20 = "2155055876";
 
-/** A checksum of the powers that a command computes at feature level 4, under this program of Node. */
+/** A checksum of the powers that a command computes, under this program of Node. */
 export function checksumOfPowers(): Promise<string> {
   const program = `
     import { crc32 } from "node:zlib";
@@ -13,7 +14,7 @@ export function checksumOfPowers(): Promise<string> {
     import { guardService } from "${built("runtime/dist/execution/guard-service")}";
     const plan = (_, rate) => Array.from({ length: 360 }, (_, months) => [(1 + rate) ** months, Math.pow(1 + rate, months)]);
     const loans = defineService({ name: "loans", initial: () => ({}), commands: { plan } });
-    const service = guardService(loans.create(), { featureLevel: 4 }, () => undefined);
+    const service = guardService(loans.create(), { featureLevel: ${NEWEST_FEATURE_LEVEL} }, () => undefined);
     process.stdout.write(String(crc32(service.apply(loans.command("plan", 0.05 / 12)))));`;
   return run(import.meta.dirname, process.execPath, "--input-type=module", "--eval", program);
 }

@@ -37,11 +37,7 @@ const FORMS = [
 export const FUNCTION_COUNT: number = USES.length;
 
 /** The files of a service whose modules have caches, counters, lazy clocks and random numbers. */
-export function rememberingService(
-  random: Random,
-  hasCollections: boolean,
-  rules?: string,
-): Record<string, string> {
+export function rememberingService(random: Random, hasCollections: boolean): Record<string, string> {
   const form = FORMS[hasCollections ? 0 : 1];
   const first = random.below(PLACES.length);
   const places = USES.map((_, at) => PLACES[(first + at) % PLACES.length]?.(`kept${at}`) ?? ["", ""]);
@@ -55,7 +51,7 @@ export function rememberingService(
       const read = (state, key) => ${form.read};
       const write = (state, key, values) => (${form.write}, [values, library.turn]);
       export default defineService({
-        name: "remembering", ${rules ? `rules: "${rules}",` : ""}
+        name: "remembering",
         ${form.state},
         commands: { ${lists.map((list, at) => `write${at}: (state, key) => write(state, key, ${list})`)} },
         queries: { ${lists.map((list, at) => `read${at}: (state, key) => ${list}`)} },
@@ -71,11 +67,12 @@ const EFFECTS: readonly { top?: string; members?: string; end?: string }[] = [
     end: 'await import("node:os"); await serve(service);',
   },
   { top: "BigInt.prototype.toJSON = function () { return String(this); };" },
-  { members: 'allow: ["files"], rules: "0.6",' },
+  { members: 'allow: ["files"],' },
   { end: "await serve(service.create());" },
 ];
 
-/** A service outside the realm whose cache saves more work than an identity has in one round. No result depends on the cache. */
+/** A service outside the realm whose cache saves more work than an identity has in one round. No result depends on the cache.
+ * It names its rules, so that it also runs at feature level 9. */
 export function cachingService(variant: number): Record<string, string> {
   const {
     top = "",
@@ -91,7 +88,7 @@ export function cachingService(variant: number): Record<string, string> {
         return cache.get(zone);
       }
       const service = defineService({
-        name: "caching", ${members}
+        name: "caching", rules: "0.7", ${members}
         collections: { tariffs: collection(), orders: collection() },
         initial({ tariffs }) {
           for (let item = 0; item < 100; item++) tariffs.set(String(item), "t".repeat(10_000));

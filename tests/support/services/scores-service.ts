@@ -1,13 +1,11 @@
 import { collection, defineService, event } from "destiny";
 
-/** Under earlier rules, this table would give each read a slot. */
 const ERRORS = { team: { absent: "no such team" } };
 
 /** Counts points. Its query has the name of a connection's method, with which it must not collide. */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "scores",
-  rules: "0.7",
   collections: { teams: collection<{ points: number }>() },
   events: { scored: event<number>() },
   commands: {

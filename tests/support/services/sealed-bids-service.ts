@@ -7,7 +7,6 @@ export const Price = sealed("price", z.int().positive());
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
 export default defineService({
   name: "sealed-bids",
-  rules: "0.7",
   collections: { bids: collection(z.object({ price: Price })) },
   commands: {
     bid: command(z.object({ id: z.string(), price: Price }), ({ bids }, { id, price }) => {

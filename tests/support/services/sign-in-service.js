@@ -4,7 +4,6 @@ import { command, defineService, event } from "destiny";
 // biome-ignore lint/style/noDefaultExport: replicas load the default export
 export default defineService({
   name: "registry",
-  rules: "0.7",
   roles: ["clerk", "viewer"],
   initial: () => ({ entries: [] }),
   events: { added: event() },

@@ -4,7 +4,6 @@ import { command, defineService } from "destiny";
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
 export default defineService({
   name: "staff",
-  rules: "0.7",
   roles: ["clerk", "chief"],
   initial: () => ({ count: 0 }),
   commands: { enter: command({ role: "clerk" }, (state) => (state.count += 1)) },

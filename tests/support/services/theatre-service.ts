@@ -25,7 +25,6 @@ function neverReturn(): void {
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
 export default defineService({
   name: "theatre",
-  rules: "0.7",
   refusals: [duplicateKey],
   collections: {
     seats: collection<{ guest: string; cents: number; ticket: string }>()

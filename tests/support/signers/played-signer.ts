@@ -1,5 +1,4 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { openBls } from "@destiny/crypto/bls/open";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { signerCryptographyOf } from "@destiny/crypto/trusted/cryptography";
@@ -15,18 +14,17 @@ export type PlayedSigner = Pick<TrustedSubsystem, "certify" | "close">;
 
 /**
  * The signer of a replica that has never run, for a test that plays the replica. Its counters are in memory. As in a
- * replica from feature level 4, an Ed25519 share is also the certificate.
+ * replica, an Ed25519 share is also the certificate.
  */
 export function playSigner(cluster: TestCluster, id: ReplicaId): PlayedSigner {
   const { signerDirectory } = loadReplicaConfiguration(cluster.local.replicaDirectory(id));
   const cryptography = signerCryptographyOf(openBls(() => undefined));
   const { machine, born, identity } = openKeys(readSignerKey(signerDirectory), "T0", cryptography);
   const signer = inProcessSigner(machine, born, identity);
-  const sharesCertify = rulesOf(cluster.local.genesis.parameters).shareCertificates;
   return {
     certify: async (requests) =>
       (await signer.certify(requests)).map((outcome) =>
-        sharesCertify && outcome.ok && outcome.share?.length === SIGNATURE_BYTES
+        outcome.ok && outcome.share?.length === SIGNATURE_BYTES
           ? { ...outcome, certificate: outcome.share }
           : outcome,
       ),

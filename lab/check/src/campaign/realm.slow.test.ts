@@ -17,7 +17,6 @@ const content = `import { collection, defineService } from "destiny";
   const balance = ({ balances }, account) => (reads += 1, balances.get(account) ?? 0);
   export default defineService({
     name: "accounts",
-    rules: "0.7",
     collections: { balances: collection(), deposits: collection() },
     commands: {
       deposit(state, { account, amount }) {

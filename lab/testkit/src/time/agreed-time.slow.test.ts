@@ -201,6 +201,7 @@ describe("jumps of all clocks", () => {
     for (const self of [0, 1, 2]) cluster.crash(self);
     for (const self of [0, 1, 2]) cluster.restart(self);
     world.run(SECOND);
+    cluster.drop(({ message }) => message instanceof ClockAsk);
     const waiting = cluster.addClient(0).submit(diaryCommands("now b"));
     // A replica reads its clock as soon as it has deferred the request.
     world.engine.run(world.engine.now + SECOND, () =>

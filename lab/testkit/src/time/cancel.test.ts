@@ -5,7 +5,7 @@ import { defineService } from "@destiny/core/service/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
-import { request, Stage } from "./stage.ts";
+import { request, Stage, timed } from "./stage.ts";
 
 type Options = NonNullable<ConstructorParameters<typeof Stage>[1]>;
 let timestamp = 0;
@@ -24,11 +24,15 @@ function start(options: Options = {}) {
     },
   }).create();
   const stage = new Stage({}, { ...options, service });
-  const run = (next: typeof body, client = "ann") => {
+  const run = (next: typeof body, client = "ann", hasTime = true) => {
     body = next;
     timestamp += 1;
     const operation = encodeOperation(OperationKind.Command, encodeJson(["run"]));
-    const text = stage.run(request(client, timestamp, [operation]))[0]?.[0] ?? "";
+    const sent = request(client, timestamp, [operation]);
+    let [reply] = stage.run(...(hasTime ? timed(1, sent) : [sent]));
+    // A costly command leaves a debt of work, which rounds repay.
+    while (hasTime && reply === undefined) [reply] = stage.agree(1);
+    const text = reply?.[0] ?? "";
     return text.startsWith("error: ") ? text : JSON.parse(text);
   };
   return { stage, run, rung };
@@ -71,7 +75,7 @@ test("a command that fails, or waits for the time, has cancelled nothing", () =>
   const { stage, run } = start();
   const id = run(({ schedule }) => schedule(9_000, "ring", "a"));
   expect(run(({ cancel }) => [cancel(id), Number.NaN])).toContain("NaN is not plain data");
-  expect(() => run((context) => [context.cancel(id), context.now])).toThrow(SyntaxError);
+  expect(() => run((context) => [context.cancel(id), context.now], "ann", false)).toThrow(SyntaxError);
   expect(stage.state.time.scheduled).toBe(1);
   expect(stage.agree(1_000)).toEqual([["[true,1000]"]]);
   expect(stage.state.time.scheduled).toBe(0);

@@ -89,7 +89,8 @@ describe("deferred requests", () => {
   test("beyond the limit on bytes a command fails, and a checkpoint holds the waiting requests", () => {
     const stage = new Stage();
     const large = `now ${"x".repeat(500_000)}`;
-    const fitting = Math.floor(TIME_LIMITS.deferredBytesMax / 500_200);
+    // All clients together have twice the room of one.
+    const fitting = Math.floor((2 * TIME_LIMITS.deferredBytesMax) / 500_200) - 1;
     for (let index = 0; index < fitting; index += 1) expect(stage.run(of(`c${index}`, 1, large))).toEqual([]);
     expect(stage.run(of("last", 1, large))).toEqual([[TOO_MANY]]);
     expect(new Stage({}, { after: stage }).state.time.deferred.size).toBe(fitting);
@@ -150,11 +151,13 @@ describe("no client holds up the others", () => {
 
   test("large results before the readings do not stop the time", () => {
     const stage = new Stage();
-    stage.run(of("a", 1, "at 1000 due"));
+    stage.run(of("a", 1, "now x"));
     const count = Math.ceil(LIMITS.entryResultsBytesMax / 250_000);
-    const large = Array.from({ length: count }, (_, index) => of("b", index + 1, "bytes 250000"));
-    stage.execute(...large, ...stage.readings(1_000));
-    expect(stage.diary.names).toContain("due");
+    // The bytes of a request pay for the work of its result.
+    const command = "bytes 250000 ".padEnd(10_000);
+    const large = Array.from({ length: count }, (_, index) => of(`b${index}`, 1, command));
+    expect(stage.execute(...large, ...stage.readings(1_000)).length).toBeGreaterThanOrEqual(count);
+    expect(stage.state.time.now).toBe(1_000);
   });
 
   test("one client cannot use up the room for deferred requests", () => {
@@ -169,13 +172,18 @@ describe("no client holds up the others", () => {
   test("one client cannot use up the scheduled commands, and its repeating command goes on", () => {
     const stage = new Stage();
     const large = `at 9000 ${"x".repeat(65_536)}`;
-    stage.run(of("a", 1, "again"));
+    const call = (sent: Request): string[] => {
+      let [reply] = stage.run(...timed(1, sent));
+      while (reply === undefined) [reply] = stage.agree(1);
+      return reply;
+    };
+    call(of("a", 1, "again"));
     let timestamp = 1;
     let refusal = "";
-    while (refusal === "") refusal = stage.run(of("a", ++timestamp, large))[0]?.[0] ?? "";
+    while (refusal === "") refusal = call(of("a", ++timestamp, large))[0] ?? "";
     expect(timestamp - 1).toBe(TIME_LIMITS.scheduledBytesMax / 65_536);
     expect(refusal).toContain("this client has used up its share");
-    expect(stage.run(of("b", 1, large, large, large))[0]?.[2]).toBe("");
+    expect(call(of("b", 1, large, large, large))[2]).toBe("");
     stage.agree(10);
     expect([stage.state.time.now, stage.failures]).toEqual([10, []]);
   });

@@ -122,13 +122,14 @@ test("an identity that has used up its share leaves room for another", () => {
   expect([accepted("ada").length, accepted("bob").length]).toEqual([5, 2]);
 });
 
-test("large outcomes fill the room on the disks, after which new keys are refused and repeats are answered", () => {
+test("large outcomes fill an identity's part of the room on the disks, after which new keys are refused and repeats are answered", () => {
   const service = new KeyValue();
   vi.spyOn(service, "apply").mockReturnValue(new Uint8Array(262_144));
   const stage = open({ service });
   stage.execute(...[0, 1].map((host) => stage.reading(`host ${host}`, 1_000_000, { round: DISK_ROUND })));
-  for (let key = 0; key < 64; key += 1) expect(call(stage, keyed(key)).ok).toBe(true);
-  expect(call(stage, keyed(64))).toMatchObject({ code: OutcomeCode.QuotaExceeded });
+  let key = 0;
+  while (call(stage, keyed(key)).ok) key += 1;
+  expect([key, call(stage, keyed(key))]).toMatchObject([32, { code: OutcomeCode.KeysFull }]);
   expect(call(stage, keyed(0)).ok).toBe(true);
 });
 

@@ -198,17 +198,17 @@ function send(stage: Stage, client: string, ...bodies: Uint8Array[]): Uint8Array
 const round = (stage: Stage, clock = NOW) => resultsOf(stage.execute(...stage.readings(clock)));
 
 /** Bob has the lease 1, and Ann has just deleted all keys. By default, a round runs one step. */
-function deletingStage(roundWork = 1): Stage {
-  lowerLimits({ roundWork });
+function deletingStage(limits: Parameters<typeof lowerLimits>[0] = { smallStateBytes: 0 }): Stage {
+  lowerLimits({ roundWork: 1, ...limits });
   const stage = new Stage({}, { service: new KeyValue() });
-  send(stage, "bob", GRANT, ...writesOfKeys());
+  send(stage, "bob", GRANT, ...writesOfKeys(1));
   while (stage.state.time.deferred.size > 0) round(stage);
   expect(send(stage, "ann", txn(del("k/"))).map(countsOf)).toEqual([[14, [KEYS]]]);
   return stage;
 }
 
 test("one round runs several steps, at fewer than 40 units of work for a key", () => {
-  const stage = deletingStage(40_000);
+  const stage = deletingStage({ smallStateBytes: 0, roundWork: 40_000 });
   round(stage);
   expect(stage.state.unfinished.isPending).toBe(false);
 });
@@ -218,8 +218,7 @@ test.each([
   { limits: { smallRoundWork: 1 }, rounds: 2, counted: 1 },
   { limits: { smallStateBytes: 1_000 }, rounds: 2, counted: 2 },
 ])("with $limits, $counted of $rounds rounds bring a checkpoint nearer", ({ limits, rounds, counted }) => {
-  lowerLimits(limits);
-  const stage = deletingStage();
+  const stage = deletingStage(limits);
   const { executor, time, unfinished } = stage.state;
   const firstRound = time.round;
   const firstStep = executor.steps;

@@ -123,7 +123,8 @@ describe("in a cluster", () => {
       for (const self of [0, 1, 2]) cluster.crash(self);
       cluster.setClocks(offset);
       for (const self of [0, 1, 2]) cluster.restart(self);
-      cluster.world.run(12 * SECOND);
+      // An outage extends a lease by at most 10 s.
+      cluster.world.run(22 * SECOND);
       expect(cluster.replica(0).status().time.scheduled).toBe(0);
     },
   );

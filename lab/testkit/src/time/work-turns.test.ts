@@ -198,10 +198,11 @@ test("an identity with many deferred requests gets Busy until they have run, and
 test("costly scheduled commands are spread over rounds", () => {
   const { stage, ran } = open();
   stage.execute(calls("a", ["schedule"]));
-  for (const count of [12, 24, 30]) {
+  const counts = Array.from({ length: 14 }, () => {
     stage.execute(...stage.readings(NOW));
-    expect(ran).toHaveLength(1 + count);
-  }
+    return ran.length - 1;
+  });
+  expect([...counts.slice(0, 2), counts.at(-1)]).toEqual([12, 24, 30]);
 });
 
 test("a transaction that compares 33 MB exceeds the limit of work", () => {
@@ -253,7 +254,7 @@ test("commands on collections have fixed counts of work, also directly after a r
   });
   const operations = [numbers.command("fill", 200), numbers.command("scan", 1), numbers.command("scan", 200)];
   const counts = workOf(numbers.create(), operations, false);
-  expect(counts).toEqual([2243, 63, 792]);
+  expect(counts).toEqual([3150, 23, 820]);
   expect(workOf(numbers.create(), operations, true)).toEqual(counts);
 });
 

@@ -23,7 +23,6 @@ const BID = encodeOperation(OperationKind.Command, encodeJson(["bid", null]));
 /** Each result begins with the number of bids. */
 const SERVICE = defineService({
   name: "tenders",
-  rules: "0.7",
   collections: { bids: collection<boolean>() },
   commands: { bid: ({ bids }) => void bids.set(`${bids.size}`, true) },
   queries: {

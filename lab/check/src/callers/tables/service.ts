@@ -78,7 +78,6 @@ const COMMON = {
 /** Has neither sums nor seats. */
 export const FIRST: ServiceVersion = defineService({
   ...COMMON,
-  rules: "0.7",
   collections: { rows },
   commands: {
     run(state: State, batch: Batch) {
@@ -92,7 +91,6 @@ export const FIRST: ServiceVersion = defineService({
 /** Gives the same totals. Each batch also asks for a seat for its group, which no other group may have. */
 export const SECOND: ServiceVersion = defineService({
   ...COMMON,
-  rules: "0.7",
   collections: TABLES,
   version: "2",
   previous: FIRST,
