@@ -105,10 +105,7 @@ export const servicePartMayImport = {
   storage: ["values", "interface"],
   "plain-state": ["values", "interface", "storage"],
   calling: ["values", "interface", "storage"],
-  behaviour: ["values", "interface", "storage", "plain-state", "calling"],
-  released: ["values", "interface", "storage", "plain-state", "calling", "behaviour"],
-  "choose-behaviour": ["storage", "behaviour", "released"],
-  collections: ["values", "interface", "storage", "behaviour", "choose-behaviour"],
+  collections: ["values", "interface", "storage"],
   versions: ["values", "interface", "storage", "plain-state", "collections", "calling"],
 };
 servicePartMayImport.defining = Object.keys(servicePartMayImport);
@@ -194,7 +191,6 @@ export const operatorFolderMayImport = inOrder([
 
 /** The only files that may import a folder `released`. One entry for a whole package would join its layers in a circle. */
 export const releasedSeams = {
-  core: ["service/choose-behaviour", "service/collections/collections-state"],
   client: ["session/requests/request-signer", "session/sending/submissions"],
   node: ["process/facts/ask-facts", "store/open-log", "transport/clients/client-port"],
   cli: ["install/choose-code"],

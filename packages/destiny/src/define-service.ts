@@ -28,7 +28,6 @@ import {
 import { revertedDefinition } from "@destiny/core/service/defining/reverted-definition";
 import type { Collection } from "@destiny/core/service/interface/collection-types";
 import { OperationKind } from "@destiny/core/service/interface/operation";
-import type { RulesName } from "@destiny/core/service/interface/service-rules";
 import { withVersion } from "@destiny/core/service/interface/version-tag";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { Compatibility, Signatures } from "@destiny/core/service/versions/from-previous";
@@ -62,18 +61,13 @@ export type Service<Commands, Queries, Events = AnyEvents, State = unknown> = De
 > &
   ((connection: Pick<Connection, "execute">, options?: CallOptions) => Calls<Commands> & Calls<Queries>);
 
-/** Lets TypeScript infer the commands' names and the rules before it checks the commands. */
-interface Naming<Names extends PropertyKey, Rules> {
-  readonly rules?: Rules;
+/** Lets TypeScript infer the commands' names before it checks the commands. */
+interface Naming<Names extends PropertyKey> {
   readonly commands: Record<Names, unknown>;
 }
 
-/** The names that `schedule` takes. A definition with rules before "0.6" may pass any text, as released versions allow. */
-type Schedulable<Names, Rules> = [Rules] extends ["0.6" | "0.7"]
-  ? [Rules extends never ? never : Names] extends [never]
-    ? string
-    : Names
-  : string;
+/** The names that `schedule` takes: any text, if the commands' names are not known. */
+type Schedulable<Names> = [Names] extends [never] ? string : NoInfer<Names>;
 
 /**
  * Makes a replicated service of functions over a state. State, arguments and results are plain data, as JSON
@@ -81,7 +75,7 @@ type Schedulable<Names, Rules> = [Rules] extends ["0.6" | "0.7"]
  * replica executes them and must come to the same result, so they are synchronous and do no input or output.
  * The third parameter has the caller and the agreed time. Inside them `Date.now()` and `Math.random()` give
  * agreed values, while other clocks and random sources, timers and the locale throw. An async function is a
- * type error, and a new cluster refuses it. A state that may outgrow memory is defined by `collections`.
+ * type error, and a replica refuses it. A state that may outgrow memory is defined by `collections`.
  */
 export function defineService<
   Kinds extends CollectionKinds,
@@ -92,7 +86,6 @@ export function defineService<
   Old = unknown,
   Before = unknown,
   Names extends PropertyKey = never,
-  Rules extends RulesName | undefined = undefined,
   const Role extends string = string,
   Access extends AccessKeys = never,
 >(
@@ -104,14 +97,13 @@ export function defineService<
     Founding,
     Old,
     Before,
-    Schedulable<Names, Rules>,
-    Rules,
+    Schedulable<Names>,
     Role,
     Access
   > &
-    Naming<Names, Rules> &
+    Naming<Names> &
     NamingAccess<Access>,
-): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds, Rules>>;
+): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
   State extends object,
   Commands extends object,
@@ -121,7 +113,6 @@ export function defineService<
   Old = unknown,
   Before = unknown,
   Names extends PropertyKey = never,
-  Rules extends RulesName | undefined = undefined,
   const Role extends string = string,
   Access extends AccessKeys = never,
 >(
@@ -133,12 +124,11 @@ export function defineService<
     Founding,
     Old,
     Before,
-    Schedulable<Names, Rules>,
-    Rules,
+    Schedulable<Names>,
     Role,
     Access
   > &
-    Naming<Names, Rules> &
+    Naming<Names> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
@@ -194,7 +184,7 @@ const definitions = new WeakMap<object, AnyDefinition>();
 
 /**
  * The version that {@link revertTo} makes. `convert` or `convertEach` turns the data of `previous` back, if
- * the earlier rules cannot read that data.
+ * the earlier version cannot read that data.
  */
 interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signatures>
   extends Compatibility<Before, Own> {

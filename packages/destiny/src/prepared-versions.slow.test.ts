@@ -107,7 +107,7 @@ test.for<[string, Edits, string[]]>([
   }
   expectConsistent(service);
   expect(new Preparer(service, 8).progress?.building).toEqual(built);
-  new Convertible(service, line, 8).prepare("2")();
+  new Convertible(service, line).prepare("2")();
   service = restarted(service, line[1]);
   const background = present(service.state.background, "collections");
   expect(background.checkIndexes?.({ countOf: () => 50, rebuilds: false })).toEqual([]);
@@ -124,7 +124,7 @@ test("an abandoned preparation leaves nothing that a later one would take for it
   service.state.background?.preparation?.abandon();
   const line = lineTo({ sums: ["m"], key: ({ n }) => -n });
   while (!preparer.step(2, () => ({ line })));
-  new Convertible(service, line, 8).prepare("2")();
+  new Convertible(service, line).prepare("2")();
   expectConsistent(restarted(service, line[1]));
 });
 

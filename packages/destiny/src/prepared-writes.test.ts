@@ -127,7 +127,7 @@ class Workload {
       this.command();
       if (this.below(15) === 0) return this.service.state.background?.preparation?.abandon();
     }
-    new Convertible(this.service, line, 8).prepare(next.version)();
+    new Convertible(this.service, line).prepare(next.version)();
     this.version = next;
     this.service = restarted(this.service, next);
   }

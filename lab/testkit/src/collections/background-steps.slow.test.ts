@@ -45,7 +45,7 @@ function upgraded(count: number): Service {
   const before = v1.create();
   const after = v2.create();
   before.apply(v1.command("fill", count));
-  new Convertible(before, [v1, v2], NEWEST_FEATURE_LEVEL).prepare("2")();
+  new Convertible(before, [v1, v2]).prepare("2")();
   after.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, undefined, true);
   after.state.load(pagesOf(before.state));
   return after;

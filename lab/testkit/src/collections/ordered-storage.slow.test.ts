@@ -88,7 +88,7 @@ class Execution {
   }
 
   upgrade(version: typeof FIRST): void {
-    new Convertible(this.service, [FIRST, version], NEWEST_FEATURE_LEVEL).prepare("2")();
+    new Convertible(this.service, [FIRST, version]).prepare("2")();
     this.restart(version);
   }
 

@@ -1,5 +1,4 @@
 // Whatever a query reads and a command writes, a shared result equals that of an ordered read.
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import * as fc from "fast-check";
@@ -115,7 +114,7 @@ test.each([
     let replica = new ReadingReplica(first.create());
     for (const each of writes) replica.command(["fill", [each] as Free]);
     if (next !== undefined) {
-      new Convertible(replica.service, [first, next], NEWEST_FEATURE_LEVEL).prepare("2")();
+      new Convertible(replica.service, [first, next]).prepare("2")();
       replica = new ReadingReplica(next.create(), replica);
     }
     compare(replica, queries, events);

@@ -64,9 +64,7 @@ test("lists under a long key show their writes, and take no names of that length
 
   const names = new Set<string>();
   const observer = { read: (name: string) => void names.add(name) };
-  new Transaction(true, undefined, undefined, observer as never).read({ [key]: [[1], [2]] }, (state: Free) =>
-    state[key].flat(),
-  );
+  new Transaction(observer as never).read({ [key]: [[1], [2]] }, (state: Free) => state[key].flat());
   expect([...names].filter((name) => name.includes(key))).toHaveLength(1);
 });
 
@@ -124,11 +122,11 @@ function recorded(run: (observer: Dependencies<{ caller: string }>) => unknown) 
 test("an accessor that takes a stored object without a record depends on all that the object contains", () => {
   const root = { taken: { deep: [{ count: 0 }] }, other: { count: 0 } };
   const isEndedBy = recorded((observer) => {
-    const query = new Transaction(true, undefined, undefined, observer);
+    const query = new Transaction(observer);
     return query.read(root, (state: Free) => JSON.stringify(query.unwrap(state.taken)));
   });
   const changing = (change: (state: Free) => unknown): boolean =>
-    isEndedBy((observer) => new Transaction(true, undefined, undefined, observer).change(root, change));
+    isEndedBy((observer) => new Transaction(observer).change(root, change));
   expect(changing((state) => state.other.count++)).toBe(false);
   expect(changing((state) => state.taken.deep[0].count++)).toBe(true);
 });

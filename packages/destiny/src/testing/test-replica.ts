@@ -185,7 +185,7 @@ export class TestReplica {
     const { service } = version;
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
     const { line, converters } = version.evaluate();
-    const running = new Convertible(this.#service, line.slice(place), NEWEST_FEATURE_LEVEL);
+    const running = new Convertible(this.#service, line.slice(place));
     running.follow(line.slice(place), converters);
     const calls = new CallUpgrade(line.slice(place), this.#schedule);
     this.#thrown = undefined;

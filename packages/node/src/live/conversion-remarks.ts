@@ -13,14 +13,7 @@ export function conversionRemarksOf(statuses: readonly StatusReport[]): string[]
 
 /** The work that runs on a collection, in at most one sentence. */
 export function progressOf(progress: ConversionReport): string[] {
-  const { collection, remaining, failed, versions, building, dropping, move, summing = [] } = progress;
-  if (move !== undefined) {
-    const later = building.length === 0 ? "" : ` The ${indexes(building)} will be built next.`;
-    return [
-      `Collection ${collection}: moving into key order, ${shareOf(move, "entries and index keys")} done. ` +
-        `Until the end, count and sum can be refused.${later}`,
-    ];
-  }
+  const { collection, remaining, failed, versions, building, dropping, summing = [] } = progress;
   if (remaining === failed)
     return dropping.length === 0
       ? []
@@ -30,15 +23,12 @@ export function progressOf(progress: ConversionReport): string[] {
     ...(building.length === 0 ? [] : [`building the ${indexes(building)}`]),
     ...(summing.length === 0 ? [] : [`adding up ${summing.join(", ")}`]),
   ];
-  return [
-    `Collection ${collection}: ${tasks.join(" and ") || "updating"}, ${shareOf(progress, "entries")} done.`,
-  ];
+  return [`Collection ${collection}: ${tasks.join(" and ") || "updating"}, ${shareOf(progress)} done.`];
 }
 
-function shareOf({ total, remaining }: Pick<ConversionReport, "total" | "remaining">, unit: string): string {
-  // Commands can add entries to the part that has not moved yet.
-  const done = Math.max(0, total - remaining);
-  return `${count(done)} of ${count(total)} ${unit} (${Math.floor((100 * done) / total)}%)`;
+function shareOf({ total, remaining }: ConversionReport): string {
+  const done = total - remaining;
+  return `${count(done)} of ${count(total)} entries (${Math.floor((100 * done) / total)}%)`;
 }
 
 function failuresOf({ collection, failed, building, summing = [] }: ConversionReport): string[] {

@@ -105,11 +105,6 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     ({ conversions = [] }) => conversions.reduce((sum, { remaining }) => sum + remaining, 0),
   ],
   [
-    "conversion_unmoved_entries",
-    "Entries and index keys of collections that have yet to move into key order",
-    ({ conversions = [] }) => conversions.reduce((sum, { move }) => sum + (move?.remaining ?? 0), 0),
-  ],
-  [
     "conversion_unfinished_sums",
     "Summed fields of collections whose sums are being built, and are refused",
     ({ conversions = [] }) => conversions.reduce((sum, { summing = [] }) => sum + summing.length, 0),

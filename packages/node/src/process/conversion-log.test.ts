@@ -23,26 +23,19 @@ const FAILED = {
   failures: [{ key: "a", error: "why" }],
 };
 
-const moving = (remaining: number) => ({ ...SUMMING, move: { total: 4_000, remaining } });
 const remarkOn = (progress: CollectionProgress) =>
   conversionRemarksOf([{ conversions: [progress] } as never]).join();
 
-test("the log has one line for each stage of the work, and for each failure", () => {
+test("the log has one line when the work begins and ends, and for each failure", () => {
   const lines: string[] = [];
   const log = new ConversionLog((_, text, fields) => lines.push(`${text}: ${Object.values(fields ?? {})}`));
-  for (const each of [moving(3_000), moving(1), SUMMING, SUMMING, FAILED, FAILED]) log.observe([each]);
+  for (const each of [SUMMING, SUMMING, FAILED, FAILED]) log.observe([each]);
   log.observe([]);
   expect(lines).toEqual([
-    "background steps run: Collection bills: moving into key order, 1,000 of 4,000 entries and index keys (25%) done. " +
-      "Until the end, count and sum can be refused. The index byDay will be built next.",
     "background steps run: Collection bills: building the index byDay and adding up fee, 500 of 2,000 entries (25%) done.",
     "an entry has failed: why",
     "background steps have ended: bills",
   ]);
-});
-
-test("the status shows a move without other work, also after commands have added entries", () => {
-  expect(remarkOn({ ...moving(4_100), total: 0, remaining: 0 })).toContain("key order, 0 of 4,000");
 });
 
 test("the status names the sums that failed entries hold up", () => {

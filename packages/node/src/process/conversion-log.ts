@@ -2,7 +2,7 @@ import type { CollectionProgress } from "@destiny/core/service/interface/backgro
 import type { HostLog } from "@destiny/system/host-log";
 import { progressOf } from "../live/conversion-remarks.ts";
 
-/** Logs when background work on a collection begins, changes its kind and ends, and which entries fail. */
+/** Logs when background work on a collection begins and ends, and which entries fail. */
 export class ConversionLog {
   readonly #log: HostLog;
   #last: readonly CollectionProgress[] = [];
@@ -12,24 +12,24 @@ export class ConversionLog {
   }
 
   observe(conversions: readonly CollectionProgress[]): void {
-    const before = stagesOf(this.#last);
-    const now = stagesOf(conversions);
+    const before = runningIn(this.#last);
+    const now = runningIn(conversions);
     for (const each of conversions) {
-      if (now.get(each.collection) === before.get(each.collection)) continue;
+      if (!now.has(each.collection) || before.has(each.collection)) continue;
       for (const work of progressOf(each)) this.#log("info", "background steps run", { work });
     }
     const known = errorsOf(this.#last);
     for (const error of errorsOf(conversions))
       if (!known.includes(error)) this.#log("warn", "an entry has failed", { error });
-    for (const collection of before.keys())
+    for (const collection of before)
       if (!now.has(collection)) this.#log("info", "background steps have ended", { collection });
     this.#last = conversions;
   }
 }
 
-function stagesOf(conversions: readonly CollectionProgress[]): Map<string, string> {
+function runningIn(conversions: readonly CollectionProgress[]): Set<string> {
   const running = conversions.filter(({ isRunning }) => isRunning);
-  return new Map(running.map(({ collection, move }) => [collection, move ? "move" : "update"]));
+  return new Set(running.map(({ collection }) => collection));
 }
 
 function errorsOf(conversions: readonly CollectionProgress[]): string[] {

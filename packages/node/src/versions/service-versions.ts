@@ -150,7 +150,6 @@ export class ServiceVersions {
     const convertible = new Convertible(
       this.#sharedState ? withState(made, this.#sharedState) : made,
       line,
-      parametersOf(genesis).featureLevel,
       (edits ?? programOf) !== undefined,
     );
     let { service } = convertible;

@@ -52,9 +52,7 @@ export class DataCheck {
     const names = [...rules]
       .filter(
         ([, each]) =>
-          each.schema !== undefined ||
-          each.indexes.size + each.conversions.size > 0 ||
-          each.table?.sums.length,
+          each.schema !== undefined || each.indexes.size + each.conversions.size > 0 || each.sums.length > 0,
       )
       .map(([name]) => name);
     if (trial.entries !== undefined && names.length > 0) {
@@ -107,7 +105,6 @@ export class DataCheck {
     do {
       const name = read(() => scan.next(), "");
       if (name === null) return this.#stop(...scan.emptiedIndexes);
-      if (name === undefined) continue;
       const collection = collectionIn(name);
       const stored = read(() => scan.read(entries, name), name);
       const inspection = stored ? inspect(collection, name.slice(collection.length + 1), stored) : {};

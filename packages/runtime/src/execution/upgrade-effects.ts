@@ -82,12 +82,10 @@ function indexesOf(first: ServiceVersion, last: ServiceVersion, isPrepared: bool
   ];
 }
 
-function lookupsOf(collection: string, { indexes, table }: CollectionRules): string[] {
+function lookupsOf(collection: string, { indexes, unique, sums }: CollectionRules): string[] {
   return [
-    ...[...indexes.keys()].map(
-      (name) => `${table?.unique.has(name) ? "unique " : ""}index ${collection}.${name}`,
-    ),
-    ...(table?.sums ?? []).map((field) => `sum ${collection}.${field}`),
+    ...[...indexes.keys()].map((name) => `${unique.has(name) ? "unique " : ""}index ${collection}.${name}`),
+    ...sums.map((field) => `sum ${collection}.${field}`),
   ];
 }
 

@@ -36,10 +36,9 @@ export class TablesWorkload implements Workload {
     return service;
   }
 
-  upgrade(service: Service | undefined, { parameters }: PlayedEpoch): void {
+  upgrade(service: Service | undefined): void {
     if (service === undefined) this.#model.upgrade();
-    else if (!this.#beginsWithSecond)
-      new Convertible(service, [FIRST, SECOND], parameters.featureLevel).prepare(SECOND.version)();
+    else if (!this.#beginsWithSecond) new Convertible(service, [FIRST, SECOND]).prepare(SECOND.version)();
   }
 
   onExecuted(operation: Uint8Array): void {

@@ -26,7 +26,7 @@ const MEMBERS = ["attachment", "size", "type"];
  * only if its caller has uploaded the bytes, enough replicas have them, and no command has taken them before.
  *
  * With `{ taken: true }`, the command takes nothing, and any caller can name any attachment. That is for a command
- * that erases the attachment, and needs feature level 9.
+ * that erases the attachment.
  */
 export function attachment(
   options: AttachmentOptions | { readonly taken: true } = {},
@@ -92,14 +92,9 @@ function nameOf({ attachment: id, size, type }: Attachment): string {
 export function withoutTaken(
   sent: readonly Attachment[],
   found: readonly DeclaredValue[],
-  isOffered: boolean,
 ): readonly Attachment[] {
   const taken = found.filter(({ declaration }) => declaration.kind === "taken attachment");
   if (taken.length === 0) return sent;
-  if (!isOffered)
-    throw new InvalidArguments(
-      "attachment({ taken: true }) needs a cluster of feature level 9: run destiny upgrade",
-    );
   const names = new Set(taken.map(({ value }) => nameOf(value as Attachment)));
   return sent.filter((reference) => !names.delete(nameOf(reference)));
 }

@@ -33,7 +33,7 @@ export interface Declarations {
   readonly events: ReadonlyMap<string, StandardSchema | undefined>;
   /** The queries that decide about uploads and downloads, if the service declares attachments. */
   readonly attachments?: ReadonlyMap<string, FunctionParts> | undefined;
-  /** The version with which events and scheduled commands are tagged; absent below feature level 4. */
+  /** The version with which events and scheduled commands are tagged. */
   readonly taggedVersion?: string | undefined;
   /** The oldest earlier version whose readers can take an event as it is. */
   readonly oldestReader?: (type: string) => string | undefined;
@@ -75,8 +75,6 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   readonly #invocation: Invocation | undefined;
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
-  readonly #dropsUndefined: boolean;
-  readonly #takesRoles: boolean;
   readonly #declaredRoles: readonly string[] | undefined;
   #hasEnded = false;
   #caller: string | undefined;
@@ -88,14 +86,8 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
     invocation: Invocation | undefined,
     declarations: Declarations | null,
     roles?: readonly string[],
-    {
-      undefinedMembers = true,
-      eventRoles = false,
-    }: { undefinedMembers?: boolean; eventRoles?: boolean } = {},
   ) {
     this.#declaredRoles = roles;
-    this.#dropsUndefined = undefinedMembers;
-    this.#takesRoles = eventRoles;
     this.#invocation = invocation;
     this.#declarations = declarations;
   }
@@ -144,13 +136,9 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   get emit(): (type: string, data: unknown, options?: unknown) => void {
     return (type, data, options) => {
       const invocation = this.#invocationFor("emit");
-      const readers =
-        options === undefined ? undefined : readersOf(options, this.#takesRoles, this.#declaredRoles);
+      const readers = options === undefined ? undefined : readersOf(options, this.#declaredRoles);
       const { events, taggedVersion, oldestReader } = this.#declarationsFor("emit");
-      const json = pooledJsonOf(
-        eventData(events, type, data, this.#dropsUndefined),
-        tagOfVersion(taggedVersion),
-      );
+      const json = pooledJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
       invocation.emit({
         type,
         key: NO_KEY,
@@ -169,9 +157,9 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
       if (roles !== undefined) requireRole(roles, invocation.user, `the scheduled command ${command}`);
       const number = invocation.schedule(
         checkTime(at),
-        withVersion(encodeScheduled(commands, command, args, this.#dropsUndefined), taggedVersion),
+        withVersion(encodeScheduled(commands, command, args), taggedVersion),
       );
-      return (typeof number === "number" ? `${ID_PREFIX}${number}` : undefined) as string;
+      return `${ID_PREFIX}${number}`;
     };
   }
 
@@ -205,10 +193,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
     if (this.#hasEnded) throw new ContextOutsideCommandError();
     countSize(SIZE_STEPS.context);
     if (this.#invocation !== undefined) return this.#invocation;
-    throw new Error(
-      `context.${member} needs a cluster of feature level 3: run destiny upgrade. ` +
-        "In a unit test, use testService of destiny/testing",
-    );
+    throw new Error(`context.${member} needs a replica: in a unit test, use testService of destiny/testing`);
   }
 
   #declarationsFor(member: string): Declarations {
@@ -239,12 +224,7 @@ function risingIdOf(now: number, id: Digest): string {
   return String.fromCharCode.apply(null, UNITS);
 }
 
-function eventData(
-  events: Declarations["events"],
-  type: string,
-  data: unknown,
-  dropsUndefined: boolean,
-): CheckedData {
+function eventData(events: Declarations["events"], type: string, data: unknown): CheckedData {
   if (typeof type === "string") countSize(SIZE_STEPS.character * type.length);
   if (typeof type !== "string" || type === "" || !isWellFormed(type)) {
     throw new Error("emit: the first argument must be the type of the event, a text that is not empty");
@@ -255,11 +235,11 @@ function eventData(
   const subject = `emit ${type}`;
   const schema = events.get(type);
   return withSubjectInError(subject, () => {
-    if (schema === undefined) return readData(data ?? null, ["data"], dropsUndefined);
+    if (schema === undefined) return readData(data ?? null, ["data"]);
     // The schema gets a copy: the data may be a proxy of the state, which a schema must not change and whose
     // objects may lack the inherited members that a schema uses.
-    const copy = data === undefined ? data : copyData(data, ["data"], dropsUndefined);
-    return readData(applyToCopy(schema, copy, subject) ?? null, ["data"], dropsUndefined);
+    const copy = data === undefined ? data : copyData(data, ["data"]);
+    return readData(applyToCopy(schema, copy, subject) ?? null, ["data"]);
   });
 }
 
@@ -283,19 +263,14 @@ function numberOfId(id: unknown): number {
  * Encodes a scheduled call. Its arguments are validated now, so that a mistake fails the scheduling command,
  * whose client gets the error. Nobody would get the error when the scheduled command runs.
  */
-function encodeScheduled(
-  commands: Declarations["commands"],
-  name: string,
-  args: unknown,
-  dropsUndefined: boolean,
-): Uint8Array {
+function encodeScheduled(commands: Declarations["commands"], name: string, args: unknown): Uint8Array {
   if (typeof name !== "string")
     throw new Error("schedule: the second argument must be the name of a command");
   const command = commands.get(name);
   if (command === undefined) throw new Error(`schedule: the service has no command "${name}"`);
   const subject = `schedule ${name}`;
   const call = withSubjectInError(subject, () =>
-    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"], dropsUndefined),
+    encodeWrapped(args === undefined ? [name] : [name, args], ["argument"]),
   );
   if (command.schema !== undefined) applyToCopy(command.schema, (decodeJson(call) as Json[])[1], subject);
   return call;

@@ -11,18 +11,16 @@ import type { AnyEvents } from "./event-kinds.ts";
 
 /**
  * The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown.
- * Tests build such objects, so a new member must depend on a new name in the union `Rules`.
+ * `Erases` says whether the definition has `attachments`.
  */
-export type DefinedContext<Events, Names, Rules = "0.7", Role = string> = TypedScheduling &
-  Pick<CallingUser<Role>, "0.7" extends Rules ? keyof CallingUser : never> &
-  Pick<RisingId, "0.7" extends Rules ? keyof RisingId : never> &
-  Pick<Erasure, "attachments" extends Rules ? keyof Erasure : never> &
+export type DefinedContext<Events, Names, Erases = false, Role = string> = TypedScheduling &
+  CallingUser<Role> &
+  RisingId &
+  Pick<Erasure, true extends Erases ? keyof Erasure : never> &
   NamedCommandContext<Events, Names>;
 
 /** The context that a definition gives its queries. */
-export type DefinedQueryContext<Rules = "0.7", Role = string> = QueryContext &
-  NamedCaller &
-  ("0.7" extends Rules ? CallingUser<Role> : unknown);
+export type DefinedQueryContext<Role = string> = QueryContext & NamedCaller & CallingUser<Role>;
 
 /** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
 interface TypedScheduling {
@@ -37,13 +35,13 @@ type ScheduledCall<Service> = Service extends {
   : never;
 
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
-export type CommandsOver<State, Events = AnyEvents, Names = string, Rules = "0.7", Role = string> = Readonly<
-  Record<string, (state: State, args: never, context: DefinedContext<Events, Names, Rules, Role>) => unknown>
+export type CommandsOver<State, Events = AnyEvents, Names = string, Erases = false, Role = string> = Readonly<
+  Record<string, (state: State, args: never, context: DefinedContext<Events, Names, Erases, Role>) => unknown>
 >;
 
 /** Queries by name. */
-export type QueriesOver<State, Rules = "0.7", Role = string> = Readonly<
-  Record<string, (state: State, args: never, context: DefinedQueryContext<Rules, Role>) => unknown>
+export type QueriesOver<State, Role = string> = Readonly<
+  Record<string, (state: State, args: never, context: DefinedQueryContext<Role>) => unknown>
 >;
 
 /** The queries of a service that has none. */

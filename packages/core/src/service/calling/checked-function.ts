@@ -65,12 +65,12 @@ const PARTS = Symbol.for("destiny.function-parts");
  * A test may call a command with a `Context`. TypeScript infers a service's events only from the first member
  * of this union.
  */
-type PassedContext<Events, Names, Rules, Role> =
-  | DefinedContext<Events, Names, Rules, Role>
+type PassedContext<Events, Names, Erases, Role> =
+  | DefinedContext<Events, Names, Erases, Role>
   | NamedCommandContext<Events>
   | CommandContext<Events>
   | Context<Events>;
-type PassedQueryContext<Rules, Role> = DefinedQueryContext<Rules, Role> | QueryContext;
+type PassedQueryContext<Role> = DefinedQueryContext<Role> | QueryContext;
 
 /**
  * Makes a command whose arguments every replica checks with a Standard Schema. A client passes the schema's
@@ -90,16 +90,16 @@ export function command<
   State,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
   schemas: Schemas<Input, Output, Returned, Result>,
   run: (
     state: State,
     args: Output,
-    context: DefinedContext<Events, Names, Rules, Role>,
+    context: DefinedContext<Events, Names, Erases, Role>,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: Input, context: PassedContext<Events, Names, Rules, Role>) => Result;
+): (state: State, args: Input, context: PassedContext<Events, Names, Erases, Role>) => Result;
 export function command<
   Returned,
   Result,
@@ -107,16 +107,16 @@ export function command<
   Args = never,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
   schemas: ResultSchema<Returned, Result>,
   run: (
     state: State,
     args: Args,
-    context: DefinedContext<Events, Names, Rules, Role>,
+    context: DefinedContext<Events, Names, Erases, Role>,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: Args, context: PassedContext<Events, Names, Rules, Role>) => Result;
+): (state: State, args: Args, context: PassedContext<Events, Names, Erases, Role>) => Result;
 export function command<
   Returned,
   Result,
@@ -125,16 +125,16 @@ export function command<
   Input = Output,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
   checks: RoleCheck<Input, Output, Role> & { readonly result: StandardSchema<Returned, Result> },
   run: (
     state: State,
     args: Output,
-    context: DefinedContext<Events, Names, Rules, Role> & KnownUser,
+    context: DefinedContext<Events, Names, Erases, Role> & KnownUser,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: NoInfer<Input>, context: PassedContext<Events, Names, Rules, Role>) => Result;
+): (state: State, args: NoInfer<Input>, context: PassedContext<Events, Names, Erases, Role>) => Result;
 export function command<
   State,
   Result,
@@ -142,16 +142,16 @@ export function command<
   Input = Output,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
   checks: RoleCheck<Input, Output, Role> & { readonly result?: never },
   run: (
     state: State,
     args: Output,
-    context: DefinedContext<Events, Names, Rules, Role> & KnownUser,
+    context: DefinedContext<Events, Names, Erases, Role> & KnownUser,
   ) => Result,
-): (state: State, args: NoInfer<Input>, context: PassedContext<Events, Names, Rules, Role>) => Result;
+): (state: State, args: NoInfer<Input>, context: PassedContext<Events, Names, Erases, Role>) => Result;
 export function command<
   Input,
   Output,
@@ -159,41 +159,41 @@ export function command<
   Result,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: DefinedContext<Events, Names, Rules, Role>) => Result,
-): (state: State, args: Input, context: PassedContext<Events, Names, Rules, Role>) => Result;
+  run: (state: State, args: Output, context: DefinedContext<Events, Names, Erases, Role>) => Result,
+): (state: State, args: Input, context: PassedContext<Events, Names, Erases, Role>) => Result;
 export function command(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("command", schemas, run);
 }
 
 /** Makes a query whose role, arguments and result are checked as those of a {@link command}. */
-export function query<Input, Output, Returned, Result, State, Rules = "0.7", Role = string>(
+export function query<Input, Output, Returned, Result, State, Role = string>(
   schemas: Schemas<Input, Output, Returned, Result>,
-  run: (state: State, args: Output, context: DefinedQueryContext<Rules, Role>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Input, context: PassedQueryContext<Rules, Role>) => Result;
-export function query<Returned, Result, State, Args = never, Rules = "0.7", Role = string>(
+  run: (state: State, args: Output, context: DefinedQueryContext<Role>) => NoInfer<Returned> | Refusal,
+): (state: State, args: Input, context: PassedQueryContext<Role>) => Result;
+export function query<Returned, Result, State, Args = never, Role = string>(
   schemas: ResultSchema<Returned, Result>,
-  run: (state: State, args: Args, context: DefinedQueryContext<Rules, Role>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Args, context: PassedQueryContext<Rules, Role>) => Result;
-export function query<Returned, Result, State, Output = never, Input = Output, Rules = "0.7", Role = string>(
+  run: (state: State, args: Args, context: DefinedQueryContext<Role>) => NoInfer<Returned> | Refusal,
+): (state: State, args: Args, context: PassedQueryContext<Role>) => Result;
+export function query<Returned, Result, State, Output = never, Input = Output, Role = string>(
   checks: RoleCheck<Input, Output, Role> & { readonly result: StandardSchema<Returned, Result> },
   run: (
     state: State,
     args: Output,
-    context: DefinedQueryContext<Rules, Role> & KnownUser,
+    context: DefinedQueryContext<Role> & KnownUser,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: NoInfer<Input>, context: PassedQueryContext<Rules, Role>) => Result;
-export function query<State, Result, Output = never, Input = Output, Rules = "0.7", Role = string>(
+): (state: State, args: NoInfer<Input>, context: PassedQueryContext<Role>) => Result;
+export function query<State, Result, Output = never, Input = Output, Role = string>(
   checks: RoleCheck<Input, Output, Role> & { readonly result?: never },
-  run: (state: State, args: Output, context: DefinedQueryContext<Rules, Role> & KnownUser) => Result,
-): (state: State, args: NoInfer<Input>, context: PassedQueryContext<Rules, Role>) => Result;
-export function query<Input, Output, State, Result, Rules = "0.7", Role = string>(
+  run: (state: State, args: Output, context: DefinedQueryContext<Role> & KnownUser) => Result,
+): (state: State, args: NoInfer<Input>, context: PassedQueryContext<Role>) => Result;
+export function query<Input, Output, State, Result, Role = string>(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: DefinedQueryContext<Rules, Role>) => Result,
-): (state: State, args: Input, context: PassedQueryContext<Rules, Role>) => Result;
+  run: (state: State, args: Output, context: DefinedQueryContext<Role>) => Result,
+): (state: State, args: Input, context: PassedQueryContext<Role>) => Result;
 export function query(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("query", schemas, run);
 }
@@ -209,12 +209,12 @@ export function internal<
   Args = never,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
-  run: (state: State, args: Args, context: DefinedContext<Events, Names, Rules, Role>) => Result,
+  run: (state: State, args: Args, context: DefinedContext<Events, Names, Erases, Role>) => Result,
 ): {
-  (state: State, args: Args, context: PassedContext<Events, Names, Rules, Role>): Result;
+  (state: State, args: Args, context: PassedContext<Events, Names, Erases, Role>): Result;
   readonly isInternal: true;
 };
 export function internal<
@@ -224,13 +224,13 @@ export function internal<
   Result,
   Events = AnyEvents,
   Names = string,
-  Rules = "0.7",
+  Erases = false,
   Role = string,
 >(
   schema: StandardSchema<Input, Output>,
-  run: (state: State, args: Output, context: DefinedContext<Events, Names, Rules, Role>) => Result,
+  run: (state: State, args: Output, context: DefinedContext<Events, Names, Erases, Role>) => Result,
 ): {
-  (state: State, args: Input, context: PassedContext<Events, Names, Rules, Role>): Result;
+  (state: State, args: Input, context: PassedContext<Events, Names, Erases, Role>): Result;
   readonly isInternal: true;
 };
 export function internal(first: unknown, second?: AnyFunction): AnyFunction {

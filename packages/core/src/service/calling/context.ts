@@ -32,7 +32,7 @@ export interface NamedCaller {
   readonly callerName: string;
 }
 
-/** A part of the third parameter of every command and query with `rules: "0.7"`. */
+/** A part of the third parameter of every command and query. */
 export interface CallingUser<Role = string> {
   /**
    * The user whom the organisation `callerName` has certified; undefined for a key without a certificate.
@@ -43,11 +43,11 @@ export interface CallingUser<Role = string> {
   readonly roles: readonly Role[];
 }
 
-/** A part of the third parameter of a command with `rules: "0.7"`. */
+/** A part of the third parameter of a command. */
 export interface RisingId {
   /**
    * 42 digits and small letters that no other call of this cluster has. They sort by the agreed time, so new
-   * entries with such keys are stored side by side. Reads the time, as `now` does. Needs `rules: "0.7"`.
+   * entries with such keys are stored side by side. Reads the time, as `now` does.
    */
   readonly risingId: string;
 }
@@ -108,12 +108,11 @@ export type CommandContext<Events = AnyEvents> = Cancellation & Context<Events>;
 interface Cancellation<Names = string> {
   /**
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
-   * 1970). Returns an id for `cancel`, which the state can keep. Below feature level 4 it returns nothing.
+   * 1970). Returns an id for `cancel`, which the state can keep.
    */
   schedule(at: number, command: Names, args?: JsonInput): string;
   /**
    * Cancels a scheduled command of any caller. Returns false if that command has run or was cancelled before.
-   * Needs feature level 4.
    */
   cancel(id: string): boolean;
 }

@@ -122,7 +122,7 @@ export function addReaders<Value extends Labelled>(value: Value, grant: SealedGr
   requireLabel(grant, { entry });
   if (!readersOf(value).some(({ organisation }) => organisation === grant.writer))
     throw new InvalidArguments(`${grant.writer} is no reader of this sealed ${name}, so it cannot add one`);
-  const grants = comparesLabels ? newestOfEqual([...added, grant]) : [...added, grant];
+  const grants = isCallRunning ? newestOfEqual([...added, grant]) : [...added, grant];
   if (grants.length > SEALED_LIMITS.grantsMax)
     throw new InvalidArguments(`a sealed value can have ${SEALED_LIMITS.grantsMax} grants, and no more`);
   return { ...value, added: grants };
@@ -161,7 +161,7 @@ export function checkWriters(found: readonly DeclaredValue[], caller: { readonly
       );
     if ("added" in label)
       throw new InvalidArguments(`the sealed ${label.name} has grants, which only a command can add`);
-    if (comparesLabels && declaration.sealed?.content) checkInnerLabel(value as Sealed);
+    if (isCallRunning && declaration.sealed?.content) checkInnerLabel(value as Sealed);
   }
 }
 
@@ -173,11 +173,11 @@ function checkInnerLabel(value: Sealed): void {
     throw new InvalidArguments(`the sealed ${value.name} has another label than its encrypted file`);
 }
 
-let comparesLabels = false;
+let isCallRunning = false;
 
-/** Says whether a call is running under the rule `comparedLabels`. */
-export function setComparingLabels(compares: boolean): void {
-  comparesLabels = compares;
+/** Says whether a command or query is running. `initial` and `convert` compare no label with its file. */
+export function setCallRunning(isRunning: boolean): void {
+  isCallRunning = isRunning;
 }
 
 let isCallUndeclared = false;

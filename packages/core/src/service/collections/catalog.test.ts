@@ -46,9 +46,7 @@ function finish({ state: { background } }: Service): void {
 test("a collection without indexes and conversions stores plain JSON and no catalog, also after an upgrade", () => {
   const service = plain.create();
   const before = pagesOf(service.state);
-  new Convertible(service, [plain, defineService({ ...next, version: 2, previous: plain })], 4).prepare(
-    "2",
-  )();
+  new Convertible(service, [plain, defineService({ ...next, version: 2, previous: plain })]).prepare("2")();
   expect(pagesOf(service.state)).toEqual(before);
   expect(before.map(decodeUtf8).join()).not.toMatch(/##|@\[/);
 });
@@ -66,7 +64,7 @@ test("an index that an edit adds without a new version is built, also after an e
 
 test("a program must keep a conversion until no entry needs it", () => {
   const service = plain.create();
-  new Convertible(service, [plain, doubled], 4).prepare("2")();
+  new Convertible(service, [plain, doubled]).prepare("2")();
   const stripped = defineService({ ...next, version: 2 });
   const check = (before: Service) => () => continued(before, stripped).state.background?.checkProgram();
   expect(check(service)).toThrow("still need convertEach or repairEach of version 2");
@@ -79,7 +77,7 @@ test("below level 4, indexes, conversions of entries and pages are refused, and 
   const skipping = defineService({ ...next, version: 3, previous: doubled });
   for (const version of [indexed, doubled, skipping])
     expect(() => version.create().state.setFeatureLevel?.(3)).toThrow(/needs feature level 4 and has 3/);
-  expect(() => new Convertible(plain.create(), [plain, doubled], 3).prepare("2")).toThrow(
+  expect(() => new Convertible(plain.create(), [plain, doubled]).prepare("2")).toThrow(
     "raise the level alone",
   );
 
@@ -103,10 +101,10 @@ function goingBack(level: number, more: object = {}) {
   const definition = { ...next, collections, queries, version: 3, previous: bad, ...more };
   const back = buildService(definition as never, indexed.contract);
   const first = continued(plain.create(), indexed);
-  new Convertible(first, [indexed, bad], level).prepare("2")();
+  new Convertible(first, [indexed, bad]).prepare("2")();
   const second = continued(first, bad);
   finish(second);
-  const running = new Convertible(second, [bad, back], level);
+  const running = new Convertible(second, [bad, back]);
   const supervise: Supervisor = (attempt) => attempt((read) => read());
   return {
     trial: () => running.prepare("3", supervise),

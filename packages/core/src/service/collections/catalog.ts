@@ -1,12 +1,12 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
-import { rulesOf } from "../../kernel/rules.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { IndexChange } from "../interface/background-work.ts";
 import type { CollectionRules, LayoutRules } from "../storage/collection-rules.ts";
 import { jsonText, parseStored } from "../values/canonical-json.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
-import { CATALOG_NAME, failedKeysOf, keysOf, rowsOf } from "./key-set.ts";
+import { refuseHashed } from "./hashed-remains.ts";
 import { builtIndexes, type IndexRecord, type Layout, type NextLayout } from "./layout.ts";
+import { CATALOG_NAME, keysOf } from "./ordered-keys.ts";
 import { describeKeyType } from "./typed-keys.ts";
 
 interface CatalogRecord {
@@ -20,24 +20,20 @@ interface CatalogRecord {
 export interface LayoutUpgrade {
   readonly version: string;
   readonly from: LayoutRules;
-  /** The level of the epoch that the upgrade ends. */
-  readonly featureLevel?: number | undefined;
   /** Present after a preparation: the version for which the indexes and sums are built. */
   readonly preparedFor?: string | undefined;
 }
 
 /**
- * The stored record of generations, indexes and background work. A service whose collections have no
- * {@link Layout} stores none. Whenever the record is read from the state, it is fitted to the declarations,
- * so no lookup uses an index that the state lacks. The fitted record is stored with the next write that
- * depends on it.
+ * The stored record of generations, indexes and background work. Whenever the record is read from the state, it is
+ * fitted to the declarations, so no lookup uses an index that the state lacks. The fitted record is stored with the
+ * next write that depends on it.
  */
 export class Catalog {
   readonly #changes: CollectionChanges;
   readonly #rules: LayoutRules;
   readonly #upgrade: LayoutUpgrade | undefined;
   #record: CatalogRecord = { layouts: [], dropped: [], nextIndexId: 1 };
-  readonly #saving = { save: () => this.#changes.saveRecord(CATALOG_NAME, this.#text()) };
   #layouts = new Map<string, Layout>();
   /** Whether the fitting has changed the record since it was last stored. */
   #isUnsaved = false;
@@ -86,10 +82,7 @@ export class Catalog {
   get hasWork(): boolean {
     return (
       this.dropped.length > 0 ||
-      this.layouts.some(
-        ({ cursor, move, uncheckedFrom }) =>
-          cursor !== null || move !== undefined || uncheckedFrom !== undefined,
-      )
+      this.layouts.some(({ cursor, uncheckedFrom }) => cursor !== null || uncheckedFrom !== undefined)
     );
   }
 
@@ -103,15 +96,12 @@ export class Catalog {
     return this.#layouts.get(collection);
   }
 
-  /**
-   * As {@link layoutOf} without a record, only to find and decode entries. A write of the catalog changes no
-   * entry's value, and `KeySet` records the catalog while entries move.
-   */
+  /** As {@link layoutOf} without a recorded read, only to decode entries. A write of the catalog changes no value. */
   layoutForEntries(collection: string): Layout | undefined {
     return this.#layouts.get(collection);
   }
 
-  /** Reads the record from the state, and fits it to the declarations. */
+  /** Reads the record from the state, and fits it to the declarations. Throws for a hashed collection. */
   load(): void {
     const json = this.#changes.record(CATALOG_NAME);
     const stored = json && (parseStored(decodeUtf8(json)) as unknown as CatalogRecord);
@@ -125,13 +115,13 @@ export class Catalog {
     for (const [name, rules] of [...this.#rules].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const wasUnsaved: boolean = this.#isUnsaved;
       const isNew = !this.#layouts.has(name);
-      this.#fit(name, rules);
-      const layout = this.#layouts.get(name);
-      if (isNew && layout?.isOrdered && !layout.move && layout.indexes.length === 0) {
+      const layout = this.#layouts.get(name) ?? this.#addLayout(name);
+      this.#fit(layout, rules, isNew);
+      if (isNew && layout.indexes.length === 0) {
         this.#unwritten.add(layout);
         this.#isUnsaved = wasUnsaved;
       }
-      this.#fitReversion(name, rules);
+      this.#fitReversion(layout, rules);
     }
     this.#record.layouts.sort((a, b) => (a.name < b.name ? -1 : 1));
     for (const layout of this.layouts) this.rebuild(layout, this.staleIds);
@@ -184,7 +174,7 @@ export class Catalog {
    * Stores the record when the running command succeeds, with the changes that are made in place until then.
    */
   save(): void {
-    this.#changes.include(this.#saving);
+    this.#changes.saveRecordAtEnd(CATALOG_NAME, () => this.#text());
     this.#isUnsaved = false;
   }
 
@@ -200,17 +190,14 @@ export class Catalog {
     });
   }
 
-  #fit(name: string, rules: CollectionRules): void {
-    const conversion = this.#upgrade && rules.conversions.get(this.#upgrade.version);
-    const known = this.#layouts.get(name);
-    const converts = conversion?.convert !== undefined;
-    if (!(known || rules.table || rules.indexes.size > 0 || converts)) return;
-    const layout = known ?? this.#addLayout(name);
-    this.#fitPlacement(layout, rules);
+  #fit(layout: Layout, rules: CollectionRules, isNew: boolean): void {
+    refuseHashed(this.#changes, layout);
+    if (layout.isOrdered === undefined) this.#isUnsaved = true;
+    layout.isOrdered = true;
     this.#fitKeyType(layout, rules);
     if (layout.next && this.#upgrade?.preparedFor !== undefined)
       this.#fitPrepared(layout, layout.next, this.#upgrade);
-    else this.#fitUnprepared(layout, rules, layout === known);
+    else this.#fitUnprepared(layout, rules, !isNew);
   }
 
   /** The prepared keys and amounts are those of the converted entries, so they hold during the conversion. */
@@ -240,25 +227,9 @@ export class Catalog {
     this.#beginPass(layout, conversion && this.#upgrade?.version);
   }
 
-  /** Begins the move into the ordered tree. */
-  #fitPlacement(layout: Layout, { table }: CollectionRules): void {
-    if (table === undefined || layout.isOrdered) return;
-    const placement = (): Layout => layout;
-    const sets = [
-      ...[keysOf, failedKeysOf].map((setOf) => setOf(this.#changes, layout.name, placement)),
-      ...layout.indexes.map(({ id }) => rowsOf(this.#changes, id, placement)),
-    ];
-    const total = sets.reduce((sum, { size }) => sum + size, 0);
-    layout.isOrdered = true;
-    this.#isUnsaved = true;
-    if (total === 0) return;
-    layout.move = { total, from: Object.fromEntries(sets.map(({ name }) => [name, ""])) };
-    this.fitted.push({ collection: layout.name, index: "", kind: "ordered" });
-  }
-
-  #fitKeyType(layout: Layout, { table }: CollectionRules): void {
+  #fitKeyType(layout: Layout, { keyType }: CollectionRules): void {
     const stored = layout.keyType ?? describeKeyType();
-    const declared = describeKeyType(table?.keyType);
+    const declared = describeKeyType(keyType);
     if (stored === declared) return;
     if (this.#sizeOf(layout) > 0)
       throw new ConfigurationError(
@@ -270,7 +241,7 @@ export class Catalog {
   }
 
   #sizeOf(layout: Layout): number {
-    return keysOf(this.#changes, layout.name, () => layout).size;
+    return keysOf(this.#changes, layout.name).size;
   }
 
   /** `version` is that of the conversion which the pass adds, if it adds one. */
@@ -282,12 +253,10 @@ export class Catalog {
     layout.cursor = {};
   }
 
-  #fitReversion(name: string, { reversion }: CollectionRules): void {
+  #fitReversion(layout: Layout, { reversion }: CollectionRules): void {
     if (reversion === undefined || reversion.version !== this.#upgrade?.version) return;
     const { version, undoes } = reversion;
-    const layout = this.#layouts.get(name);
-    if (undoes === null || !rulesOf(this.#upgrade).undoneConversions) return;
-    if (!layout?.conversions.some((each) => each.version === undoes)) return;
+    if (undoes === null || !layout.conversions.some((each) => each.version === undoes)) return;
 
     this.#isUnsaved = true;
     layout.conversions.push({ generation: layout.generation, version, undoes });
@@ -299,11 +268,11 @@ export class Catalog {
    * A key function cannot be compared with another, so an upgrade keeps an index only if both versions
    * declare the same object.
    */
-  #fitIndexes(layout: Layout, { indexes, table }: CollectionRules, converts: boolean): IndexChange[] {
+  #fitIndexes(layout: Layout, { indexes, unique }: CollectionRules, converts: boolean): IndexChange[] {
     const before = this.#upgrade?.from.get(layout.name)?.indexes ?? indexes;
     const isKept = ({ name, isUnique }: IndexRecord): boolean =>
       !converts &&
-      !isUnique === !table?.unique.has(name) &&
+      !isUnique === !unique.has(name) &&
       indexes.has(name) &&
       indexes.get(name) === before.get(name);
     const dropped = layout.indexes.filter((index) => !isKept(index));
@@ -322,7 +291,7 @@ export class Catalog {
   }
 
   #addIndex(layout: Layout, name: string): void {
-    const isUnique = this.#rules.get(layout.name)?.table?.unique.has(name);
+    const isUnique = this.#rules.get(layout.name)?.unique.has(name);
     layout.indexes.push({
       name,
       id: this.takeId(),
@@ -355,8 +324,7 @@ export function complete(layout: Layout): void {
 }
 
 /** Returns whether the entries need other amounts. */
-function fitSums(layout: Layout, { table }: CollectionRules, converts: boolean): boolean {
-  const fields = table?.sums ?? [];
+function fitSums(layout: Layout, { sums: fields }: CollectionRules, converts: boolean): boolean {
   if (jsonText(fields) === jsonText(layout.sums?.fields ?? []) && !(converts && fields.length > 0))
     return false;
   layout.sums = { fields, isComplete: false };

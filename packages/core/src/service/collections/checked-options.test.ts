@@ -54,8 +54,7 @@ test("the ranges of initial and of convert are checked from level 4 on", () => {
     convert: list,
     commands: {},
   });
-  const convertAt = (level: number) => () =>
-    new Convertible(notes.create(), [notes, next], level).prepare("2");
+  const convertAt = (level: number) => () => new Convertible(notes.create(), [notes, next]).prepare("2");
   const foundAt = (level: number) => () => next.create().state.setFeatureLevel?.(level);
   for (const at of [convertAt, foundAt]) {
     expect(at(3)).not.toThrow();

@@ -2,7 +2,6 @@ import type { OrderedRange } from "../../state-tree/entries.ts";
 import type { Total } from "../../state-tree/ordered/totals.ts";
 import { Scratch } from "../../wire/scratch.ts";
 import { pooledUtf8 } from "../../wire/utf8.ts";
-import type { NodeRecords, OpenRecords } from "../choose-behaviour.ts";
 import type { EntryWatcher, KeyRange, StateObserver } from "../interface/state-observer.ts";
 import { BufferedWrites } from "../storage/buffered-writes.ts";
 import { type EntryMap, isOrderedName } from "../storage/entry-map.ts";
@@ -10,8 +9,6 @@ import type { OpenValues } from "../storage/open-values.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { WORK, type WorkMeter } from "../values/work.ts";
 
-/** About 50 MB of branches. */
-const HELD_NODES_MAX = 16_384;
 const VALUE = new Scratch(2_048);
 
 /**
@@ -19,19 +16,11 @@ const VALUE = new Scratch(2_048);
  * command succeeds, so a command that throws changes nothing. A read of a name is reported to the observer. A
  * read of a range counts as a read of the whole state, unless its caller passes the record that it has made.
  */
-export class CollectionChanges implements NodeRecords {
-  /** The decoded nodes of each index, by the prefix of their names. */
-  readonly indexes: Map<string, { evict(isAll: boolean): void }> = new Map();
-  /** The number of nodes in `indexes`. */
-  heldNodes = 0;
-  /**
-   * The values that the running command may change in place; null outside a command, or if values are frozen.
-   */
+export class CollectionChanges {
+  /** The values that the running command may change in place; null outside a command. */
   open: OpenValues | null = null;
   /** The meter of the running command or query. */
   work: WorkMeter = { units: 0 };
-  /** The rule `searchedNodes`. */
-  searchesNodes = false;
   observer: StateObserver | undefined = undefined;
   readonly watchers: Set<EntryWatcher> = new Set();
   readonly #saved: EntryMap;
@@ -41,39 +30,27 @@ export class CollectionChanges implements NodeRecords {
   #checks: (() => void)[] | undefined;
   /** The sizes that the running command has read, by the name of the set of keys. */
   #sizes: Map<string, number> | undefined;
-  #records: OpenRecords[] = [];
-  /** The revision of the saved entries to which the decoded nodes belong. */
-  #revision: number | undefined;
+  /** The records that the running command stores when it succeeds, by name. */
+  #records: Map<string, () => string> | undefined;
 
   constructor(saved: EntryMap) {
     this.#saved = saved;
   }
 
-  /** Drops the decoded nodes that are outdated or too many. To be called before each command or query. */
-  refresh(): void {
-    if (this.#changes !== null) return;
-    const { revision } = this.#saved;
-    const isOutdated = revision === undefined || revision !== this.#revision;
-    this.#revision = revision;
-    if (!isOutdated && this.heldNodes <= HELD_NODES_MAX) return;
-    for (const index of this.indexes.values()) index.evict(isOutdated);
-  }
-
   /**
    * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
    */
-  change<Result>(run: () => Result, open: OpenValues | null): Result {
+  change<Result>(run: () => Result, open: OpenValues): Result {
     this.#changes = new BufferedWrites(this.#saved);
     const changes = this.#changes.writes;
     this.open = open;
     let isSaved = false;
     try {
       const result = run();
-      open?.commit(changes);
+      open.save();
       for (const check of this.#checks ?? []) check();
       this.#applyAll(changes);
-      for (const records of this.#records) records.save();
-      this.#revision = this.#saved.revision;
+      for (const [name, textOf] of this.#records ?? []) this.#saveRecord(name, textOf());
       isSaved = true;
       return result;
     } finally {
@@ -81,26 +58,18 @@ export class CollectionChanges implements NodeRecords {
       this.#checks = undefined;
       this.#sizes = undefined;
       this.open = null;
-      for (const records of this.#records) records.close?.(isSaved);
-      this.#records = [];
-      open?.end(isSaved);
+      this.#records = undefined;
+      open.end(isSaved);
     }
   }
 
   /**
    * The shape of the ordered tree depends on the order of its writes, so they are sorted: an edit that reorders a
-   * command's lines must not change the digest. They go first, so that the quota sees a moved entry before its deletion.
+   * command's lines must not change the digest.
    */
   #applyAll(changes: ReadonlyMap<string, Uint8Array | null>): void {
-    const ordered: string[] = [];
-    for (const name of changes.keys()) if (isOrderedName(name)) ordered.push(name);
-    for (const name of ordered.sort()) this.#apply(name, changes.get(name) as Uint8Array | null);
-    if (ordered.length < changes.size) changes.forEach(this.#applyHashed);
+    for (const name of [...changes.keys()].sort()) this.#apply(name, changes.get(name) as Uint8Array | null);
   }
-
-  readonly #applyHashed = (value: Uint8Array | null, name: string): void => {
-    if (!isOrderedName(name)) this.#apply(name, value);
-  };
 
   #apply(name: string, value: Uint8Array | null): void {
     this.observer?.wrote(name);
@@ -186,44 +155,28 @@ export class CollectionChanges implements NodeRecords {
   /** As {@link bytes}, for a record of the engine. */
   record(name: string): Uint8Array | undefined {
     this.observer?.read(name);
-    return this.indexNode(name);
-  }
-
-  /** As {@link record}, for a node of a hashed index, whose reader has recorded the keys that it looks for. */
-  indexNode(name: string): Uint8Array | undefined {
     const bytes = this.#find(name);
-    this.countRecord(bytes?.length ?? 0);
+    this.work.units += WORK.read + (bytes?.length ?? 0) / WORK.readBytesPerUnit;
     return bytes;
   }
 
-  /** Counts the read of a record of this size. */
-  countRecord(bytes: number): void {
-    this.work.units += WORK.read + bytes / this.#recordBytesPerUnit;
+  /** Has a record stored when the running command succeeds, with the text that it has then. */
+  saveRecordAtEnd(name: string, textOf: () => string): void {
+    this.checkWritable();
+    this.#records = (this.#records ?? new Map()).set(name, textOf);
   }
 
-  /** Writes a record of a command that has succeeded, and returns the record's size. */
-  saveRecord(name: string, json: string | Uint8Array): number {
-    const bytes = typeof json === "string" ? VALUE.encode(json) : json;
+  #saveRecord(name: string, text: string): void {
+    const bytes = VALUE.encode(text);
     this.#saved.put(name, bytes);
     this.observer?.wrote(name);
-    this.work.units += WORK.write + bytes.length / this.#recordBytesPerUnit;
-    return bytes.length;
-  }
-
-  /** Has records saved when the running command succeeds. */
-  include(records: OpenRecords): void {
-    this.checkWritable();
-    if (!this.#records.includes(records)) this.#records.push(records);
+    this.work.units += WORK.write + bytes.length / WORK.readBytesPerUnit;
   }
 
   /** Throws outside a command. Returns the command's writes. */
   checkWritable(): BufferedWrites {
     if (this.#changes === null) throw new PlainDataError("a query does not change the state");
     return this.#changes;
-  }
-
-  get #recordBytesPerUnit(): number {
-    return this.searchesNodes ? WORK.readBytesPerUnit : WORK.decodedBytesPerUnit;
   }
 
   /** A key that is only looked up, and a bound, can be as long as a request. */

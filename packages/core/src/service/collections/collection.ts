@@ -1,11 +1,4 @@
-import type {
-  Collection,
-  IndexedCollection,
-  KeyFunction,
-  KeyOfType,
-  KeyType,
-  OrderedCollection,
-} from "../interface/collection-types.ts";
+import type { KeyFunction, KeyOfType, KeyType, OrderedCollection } from "../interface/collection-types.ts";
 import { countSize, countValue } from "../values/function-guard.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
@@ -25,7 +18,7 @@ export interface IndexedCollectionOf<Value, Keys> extends CollectionOf<Value> {
   };
 }
 
-/** An index with options. Needs `rules: "0.7"`. */
+/** An index with options. */
 export interface IndexDeclaration<Value, Key = string> {
   readonly key: KeyFunction<Value, Key>;
   /** Whether a write is refused with `DUPLICATE_KEY` if another entry has its key. Keys with a null may repeat. */
@@ -48,16 +41,16 @@ type NumberFields<Value> = unknown extends Value
 export interface CollectionDeclaration<Value, Key = string, Summed = never> extends CollectionOf<Value> {
   /** Exists only for type inference, and is never set. */
   readonly types?: readonly [Key, Summed];
-  /** Declares keys that are numbers or lists: `withKey(["string", "number"])`. Needs `rules: "0.7"`. */
+  /** Declares keys that are numbers or lists: `withKey(["string", "number"])`. */
   withKey<const Type extends KeyType>(type: Type): CollectionDeclaration<Value, KeyOfType<Type>, Summed>;
-  /** Declares the fields that `sum` can add up, also over an index: `withSums("amount")`. Needs `rules: "0.7"`. */
+  /** Declares the fields that `sum` can add up, also over an index: `withSums("amount")`. */
   withSums<Field extends NumberFields<Value>>(
     ...fields: Field[]
   ): CollectionDeclaration<Value, Key, Summed | Field>;
   /**
    * Declares indexes by their key functions: `withIndexes({ byOwner: (note) => note.owner })`. A later
    * version keeps an index that gives every stored entry the same key, and builds any other anew. An upgrade
-   * without a preparation keeps only an index with the same function object. From feature level 4.
+   * without a preparation keeps only an index with the same function object.
    */
   withIndexes<
     Functions extends Readonly<Record<string, KeyFunction<Value, Key> | IndexDeclaration<Value, Key>>>,
@@ -90,7 +83,7 @@ export function collection(schema?: unknown, ...others: unknown[]): CollectionDe
   return declaration(hasSchema ? { schema } : {}, "collection", ignored);
 }
 
-/** `defineService` checks what was declared, because only the definition says which rules apply. */
+/** `defineService` checks what was declared, because only the definition has the collection's name. */
 function declaration(
   given: Declared,
   method: string,
@@ -119,13 +112,9 @@ type TypesOf<Kind> = 0 extends 1 & Kind
     : [string, never];
 
 export type CollectionKinds = Readonly<Record<string, CollectionOf<unknown>>>;
-/** The first argument of a service's functions: the collections by name, as these rules have them. */
-export type Collections<Kinds extends CollectionKinds, Rules = "0.7"> = {
-  readonly [Name in keyof Kinds]: "0.7" extends Rules
-    ? Ordered<Kinds[Name]>
-    : Kinds[Name] extends IndexedCollectionOf<infer Value, infer Keys>
-      ? IndexedCollection<Value, Keys>
-      : Collection<ValueOf<Kinds[Name]>>;
+/** The first argument of a service's functions: the collections by name. */
+export type Collections<Kinds extends CollectionKinds> = {
+  readonly [Name in keyof Kinds]: Ordered<Kinds[Name]>;
 };
 
 type ValueOf<Kind> = Kind extends CollectionOf<infer Value> ? Value : never;

@@ -1,18 +1,15 @@
-import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { present } from "../../kernel/invariant.ts";
-import type { Behaviour } from "../behaviour.ts";
-import { behaviourOf } from "../choose-behaviour.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { Preparation } from "../interface/preparation.ts";
 import type { PagedState } from "../interface/service.ts";
-import { type ServiceRules, serviceRulesOf } from "../interface/service-rules.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
 import type { CollectionView, StateView } from "../interface/state-view.ts";
 import { CollectionMap } from "../storage/collection-map.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
-import type { HeldState, StateFunctions, StateRules } from "../storage/held-state.ts";
+import type { HeldState, StateFunctions } from "../storage/held-state.ts";
+import { OpenValues } from "../storage/open-values.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { CollectionChanges } from "./collection-changes.ts";
@@ -20,7 +17,6 @@ import { collectionHandle } from "./handles.ts";
 import { finishUnfit, preparationProgress } from "./preparing/next-layout.ts";
 import { PreparationStep } from "./preparing/preparation-step.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
-import { EarlierCollection } from "./released/earlier-collection.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
 import { type Storage, Table } from "./table.ts";
@@ -28,6 +24,8 @@ import { type Storage, Table } from "./table.ts";
 export interface CollectionsOptions<State> {
   /** Fills the collections. */
   readonly initial?: ((collections: State) => void) | undefined;
+  /** Whether `initial` makes a state that will be replaced. Its values are then not frozen, as it may run again. */
+  readonly isProvisional?: boolean;
   /**
    * In a conversion between versions: the map that stores the collections in place of the state's own map.
    */
@@ -45,21 +43,16 @@ export class CollectionsState<State> implements HeldState<State> {
   readonly #map = new CollectionMap();
   readonly #storage: Storage;
   readonly #tables: ReadonlyMap<string, Table>;
-  readonly #collections: State;
+  /** The collections as a service's functions get them. */
   readonly #handles: State;
   readonly #calls = { running: 0, count: 0 };
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
-  #behaviour: Behaviour;
-  /** `initial` runs before the level is set, and without ordered collections must give the state that it gave in version 0.4.0. */
-  levelRules: ServiceRules = serviceRulesOf(4);
 
   constructor(
     layouts: LayoutRules,
-    rules: StateRules,
-    { initial, entries, upgrade }: CollectionsOptions<State> = {},
+    { initial, isProvisional = false, entries, upgrade }: CollectionsOptions<State> = {},
   ) {
-    this.#behaviour = behaviourOf(rules);
     const changes = new CollectionChanges(entries ?? this.#map);
     this.pages = Object.assign(this.#map, {
       entryWatchers: changes.watchers,
@@ -71,34 +64,12 @@ export class CollectionsState<State> implements HeldState<State> {
     });
     this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
     this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));
-    const collections = [...this.#tables].map(([name, table]) => [name, this.#collectionOf(table)] as const);
-    const handles = collections.map(([name, each]) => [name, collectionHandle(name, each, this.#calls)]);
+    const handles = [...this.#tables].map(([name, table]) => [
+      name,
+      collectionHandle(name, new StoredCollection(table, changes), this.#calls),
+    ]);
     this.#handles = Object.freeze(Object.fromEntries(handles)) as State;
-    const isOrdered = [...layouts.values()].some(({ table }) => table !== undefined);
-    this.#collections = isOrdered ? this.#handles : (Object.freeze(Object.fromEntries(collections)) as State);
-    if (initial !== undefined) this.change(initial);
-  }
-
-  get rules(): StateRules {
-    return this.#behaviour.rules;
-  }
-
-  set rules(rules: StateRules) {
-    this.#behaviour = behaviourOf(rules);
-  }
-
-  setFeatureLevel(featureLevel: number): void {
-    this.levelRules = serviceRulesOf(featureLevel, this.rules.set);
-    this.#storage.changes.searchesNodes = this.levelRules.searchedNodes;
-    this.#storage.hidesFailures = this.levelRules.preparedVersions;
-    if (this.levelRules.largeCollections) return;
-    for (const { name, rules } of this.#tables.values()) {
-      if (rules.indexes.size + rules.conversions.size === 0) continue;
-      throw new ConfigurationError(
-        `the collection ${name} has ${rules.indexes.size > 0 ? "indexes" : "convertEach or repairEach"}, for which the cluster needs ` +
-          `feature level 4 and has ${featureLevel}: first raise the level alone, with destiny upgrade`,
-      );
-    }
+    if (initial !== undefined) this.#change(initial, new OpenValues(!isProvisional));
   }
 
   useFunctions({ rules }: StateFunctions): void {
@@ -106,11 +77,14 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
+    return this.#change(run, new OpenValues(true), invocation);
+  }
+
+  #change<Result>(run: (collections: State) => Result, open: OpenValues, invocation?: Invocation): Result {
     this.#begin(invocation);
-    const open = this.#behaviour.openValues(this.#storage.changes, invocation);
     const outer = this.#beginCall();
     try {
-      return this.#storage.changes.change(run.bind(undefined, this.#given), open);
+      return this.#storage.changes.change(run.bind(undefined, this.#handles), open);
     } catch (error) {
       // The command may have changed the catalog in place.
       if (!this.#storage.catalog.isEmpty) this.#catalogGeneration = null;
@@ -124,22 +98,10 @@ export class CollectionsState<State> implements HeldState<State> {
     this.#begin(invocation);
     const outer = this.#beginCall();
     try {
-      return run(this.#given);
+      return run(this.#handles);
     } finally {
       this.#calls.running = outer;
     }
-  }
-
-  #collectionOf(table: Table): StoredCollection {
-    const { changes } = this.#storage;
-    return table.rules.table
-      ? new StoredCollection(table, changes)
-      : new EarlierCollection(table, changes, this);
-  }
-
-  /** The collections as a service's functions get them. */
-  get #given(): State {
-    return this.rules.listableValues === true ? this.#handles : this.#collections;
   }
 
   /** Returns the number of the call that ran before. */
@@ -152,20 +114,20 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   /**
-   * Runs `convert` as a command, and begins the background work of the upgrade. Throws if that work would
-   * fail for a whole sample.
+   * Runs `convert` as a command whose values are not frozen, and begins the background work of the upgrade. Throws
+   * if that work would fail for a whole sample.
    */
   upgrade(convert: (collections: State) => void): void {
     const { catalog } = this.#storage;
-    this.change((collections) => {
+    this.#change((collections) => {
       catalog.saveFitted();
-      for (const layout of this.levelRules.checkedIndexes ? catalog.layouts : [])
+      for (const layout of catalog.layouts)
         if (!catalog.foundPrepared.has(layout))
           beginCheck(catalog, present(this.#tables.get(layout.name), "a table"), layout);
       convert(collections);
       this.#storage.changes.open?.save();
       this.#checkUpgraded();
-    });
+    }, new OpenValues(false));
   }
 
   #checkUpgraded(): void {
@@ -179,7 +141,7 @@ export class CollectionsState<State> implements HeldState<State> {
     }
   }
 
-  /** Throws if the upgrade to `version` has gone back to earlier rules, and has left entries unreadable. */
+  /** Throws if the upgrade to `version` has gone back to an earlier version, and has left entries unreadable. */
   checkReversion(version: string): void {
     for (const table of this.#tables.values()) checkReversion(table, version);
   }
@@ -187,9 +149,7 @@ export class CollectionsState<State> implements HeldState<State> {
   #begin(invocation?: Invocation): void {
     this.#storage.invocation = invocation;
     const { generation } = this.#map;
-    this.#storage.changes.refresh();
-    // Below feature level 4 there is no catalog, and reading one would count against the limits of a conversion.
-    if (generation !== this.#catalogGeneration && this.levelRules.largeCollections) {
+    if (generation !== this.#catalogGeneration) {
       this.#loadCatalog();
       this.#catalogGeneration = generation;
     }
@@ -214,8 +174,11 @@ export class CollectionsState<State> implements HeldState<State> {
   #view(): StateView {
     this.#begin();
     const views = [...this.#tables].map(([name, table]) => {
-      const collection = this.#collectionOf(table) as unknown as CollectionView["collection"];
-      const { indexes, schema, table: { keyType } = {} } = table.rules;
+      const collection = new StoredCollection(
+        table,
+        this.#storage.changes,
+      ) as unknown as CollectionView["collection"];
+      const { indexes, schema, keyType } = table.rules;
       return [name, { collection, indexes, schema, keyType, hasTypedKeys: keyType !== undefined }] as const;
     });
     return { form: "collections", collections: new Map(views) };
@@ -224,10 +187,7 @@ export class CollectionsState<State> implements HeldState<State> {
   #backgroundWork(): BackgroundWork {
     return {
       isPending: () => this.read(() => this.#storage.catalog.hasWork),
-      step: (onError) =>
-        this.change(() =>
-          new BackgroundStep(this.#storage, this.#map.entries?.tree, onError).run(this.#tables),
-        ),
+      step: (onError) => this.change(() => new BackgroundStep(this.#storage, onError).run(this.#tables)),
       progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
       checkProgram: () => this.read(() => checkProgram(this.#tables.values())),
       checkIndexes: (check) => this.#checkIndexes(check),

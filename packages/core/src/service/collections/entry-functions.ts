@@ -23,13 +23,11 @@ export function readValue(
   { name, rules }: { readonly name: string; readonly rules: CollectionRules },
   key: string,
   value: unknown,
-  dropsUndefined = true,
 ): CheckedData {
   try {
-    return checkData(value, { dropsUndefined, isCounted: true });
+    return checkData(value, { dropsUndefined: true, isCounted: true });
   } catch (error) {
-    if (!dropsUndefined) throw error;
-    throw withPath(error, rules.table?.keyType ? [`${name}.get(${shownKey(rules, key)})`] : [name, key]);
+    throw withPath(error, rules.keyType ? [`${name}.get(${shownKey(rules, key)})`] : [name, key]);
   }
 }
 
@@ -126,8 +124,7 @@ export function indexKeysOf(
       const indexKey = functionGuard().pure(() =>
         synchronous(rules.indexes.get(name)?.(value, givenKey(rules, key)), "the function"),
       );
-      if (indexKey !== undefined && indexKey !== null)
-        keys.set(id, encodeIndexKey(indexKey, rules.table !== undefined));
+      if (indexKey !== undefined && indexKey !== null) keys.set(id, encodeIndexKey(indexKey));
     } catch (error) {
       const subject = `the key function of the index ${name} failed for the entry ${shownKey(rules, key)} of ${layout.name}`;
       const message = `${subject}: ${causeOf(error)}`;

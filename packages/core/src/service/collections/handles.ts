@@ -37,16 +37,13 @@ export function collectionHandle(name: string, stored: StoredCollection, calls: 
     countAccess(ACCESS_STEPS.collection);
     return stored;
   };
-  const isTable = "insert" in stored;
   const indexes = new Map<string, object>();
   const size = (): number => inCall().size;
   const members = Object.assign(Object.defineProperty(new Handle(), "size", { get: size }), {
     get: (key: string) => inCall().get(key),
     has: (key: string) => inCall().has(key),
     set: (key: string, value: Json, options?: unknown) => inCall().set(key, value, options),
-    ...(isTable && {
-      insert: (key: unknown, value: Json, options?: unknown) => inCall().insert(key, value, options),
-    }),
+    insert: (key: unknown, value: Json, options?: unknown) => inCall().insert(key, value, options),
     delete: (key: string) => inCall().delete(key),
     index: (index: string): object => {
       const known = indexes.get(index);
@@ -55,7 +52,7 @@ export function collectionHandle(name: string, stored: StoredCollection, calls: 
       const path = `${name}.index(${JSON.stringify(index)})`;
       const made = sealed(
         new Handle(),
-        listings(() => inCall().index(index), calls, isTable),
+        listings(() => inCall().index(index), calls),
         "index",
         path,
       );
@@ -63,10 +60,10 @@ export function collectionHandle(name: string, stored: StoredCollection, calls: 
       return made;
     },
   });
-  return sealed(members, listings(inCall, calls, isTable), "collection", name);
+  return sealed(members, listings(inCall, calls), "collection", name);
 }
 
-function listings(source: () => StoredCollection | StoredIndex, calls: Calls, isTable: boolean): object {
+function listings(source: () => StoredCollection | StoredIndex, calls: Calls): object {
   const iterate = (inner: Iterator<unknown>): object =>
     new Proxy(new CallIterator(inner, calls), REFUSING_LISTS);
   const entries = (range?: Range & IndexRange): object => iterate(source().entries(range));
@@ -75,10 +72,8 @@ function listings(source: () => StoredCollection | StoredIndex, calls: Calls, is
     keys: (range?: Range & IndexRange) => iterate(source().keys(range)),
     page: (range?: Range & IndexRange) => source().page(range),
     [Symbol.iterator]: entries,
-    ...(isTable && {
-      count: (range?: Range & IndexRange) => source().count(range),
-      sum: (field: string, range?: Range & IndexRange) => source().sum(field, range),
-    }),
+    count: (range?: Range & IndexRange) => source().count(range),
+    sum: (field: string, range?: Range & IndexRange) => source().sum(field, range),
   };
 }
 

@@ -5,10 +5,23 @@ import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { Entries } from "../../state-tree/entries.ts";
 import { keyOfText } from "../../state-tree/ordered/text-keys.ts";
 import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { CATALOG_NAME } from "./key-set.ts";
+import { jsonText } from "../values/canonical-json.ts";
+import type { CollectionChanges } from "./collection-changes.ts";
 import type { Layout } from "./layout.ts";
+import { CATALOG_NAME } from "./ordered-keys.ts";
 
-const HEAD = /^\{"height":(\d+),"next":(\d+),"root":(\d+),"size":(\d+)\}$/;
+interface Head {
+  /** The number of the next node that the tree would have made. */
+  readonly next: number;
+  /** The number of keys. */
+  readonly size: number;
+}
+
+const HEAD_TEXT = /^\{"height":\d+,"next":\d+,"root":\d+,"size":\d+\}$/;
+/** What a tree without a stored head has. */
+const NO_HEAD: Head = { next: 1, size: 0 };
+/** The most nodes that one background step deletes. */
+const STEP_NODES_MAX = 500;
 
 /**
  * The name of a collection that is still in the hashed tree, wholly or in part; undefined if there is none. Only
@@ -21,14 +34,35 @@ export function findHashedCollection(entries: Entries): string | undefined {
   for (const { key } of entries.entries()) {
     const name = isUtf8(key) ? /^([^:#]*)[:#]/.exec(decodeUtf8(key))?.[1] : undefined;
     if (name === undefined || names.has(name)) continue;
-    if (sizeIn(read(`${name}#`)) > 0) return name;
+    if (headIn(read(`${name}#`)).size > 0) return name;
     names.add(name);
   }
   // A collection that a version has emptied and left out keeps its unfinished move for ever.
   return layoutsIn(read(CATALOG_NAME)).find(({ name, move }) => move && hasOrderedKeys(entries, name))?.name;
 }
 
-/** The refusal of a state that has such a collection. */
+/**
+ * Throws if a collection has anything in the hashed tree. Each head that is read counts against the limits of a
+ * conversion, so the reads must stay as they are.
+ */
+export function refuseHashed(changes: CollectionChanges, { name, isOrdered, move, indexes }: Layout): void {
+  const heads = isOrdered ? [] : [`${name}#`, `${name}#!`, ...indexes.map(({ id }) => headOfIndex(id))];
+  if (move !== undefined || heads.some((head) => headIn(changes.record(head)).size > 0))
+    throw hashedCollectionError(name);
+}
+
+/** Deletes some of the nodes that a dropped index has left in the hashed tree. Returns whether none is left. */
+export function discardHashedNodes(changes: CollectionChanges, id: number): boolean {
+  const name = headOfIndex(id);
+  const head = headIn(changes.record(name));
+  const next = Math.max(0, head.next - STEP_NODES_MAX);
+  for (let node = next; node < head.next; node += 1) changes.delete(name + node);
+  if (next === 0) changes.delete(name);
+  else changes.set(name, jsonText({ ...head, next }));
+  return next === 0;
+}
+
+/** The refusal of a state that has a hashed collection. */
 export function hashedCollectionError(name: string): ConfigurationError {
   return new ConfigurationError(
     `the collection ${name} is stored in an older form, so the data needs destiny migrate: ` +
@@ -36,12 +70,22 @@ export function hashedCollectionError(name: string): ConfigurationError {
   );
 }
 
-function sizeIn(head: Uint8Array | undefined): number {
-  return head && isUtf8(head) ? Number(HEAD.exec(decodeUtf8(head))?.[4] ?? 0) : 0;
+function headOfIndex(id: number): string {
+  return `${CATALOG_NAME}${id}#`;
+}
+
+function headIn(bytes: Uint8Array | undefined): Head {
+  const text = textIn(bytes);
+  return HEAD_TEXT.test(text) ? JSON.parse(text) : NO_HEAD;
+}
+
+/** Empty for other bytes than text, which a service without collections may store under any key. */
+function textIn(bytes: Uint8Array | undefined): string {
+  return bytes && isUtf8(bytes) ? decodeUtf8(bytes) : "";
 }
 
 function layoutsIn(catalog: Uint8Array | undefined): Layout[] {
-  const text = catalog && isUtf8(catalog) ? decodeUtf8(catalog) : "";
+  const text = textIn(catalog);
   return text.startsWith('{"dropped":') ? JSON.parse(text).layouts : [];
 }
 

@@ -18,13 +18,13 @@ const NUMBER_BYTES = new DataView(new ArrayBuffer(8));
  * Encodes the parts of a key, or the first parts of one. Throws an error that names the cause if `key` is no
  * valid key.
  */
-export function encodeIndexKey(key: unknown, takesNull = false): string {
+export function encodeIndexKey(key: unknown): string {
   const parts = Array.isArray(key) ? key : [key];
   if (parts.length === 0) throw new Error("a key that is a list needs at least one part");
-  const hasNullableParts = takesNull && parts === key;
+  const hasNullableParts = parts === key;
   let encoded = "";
   for (const part of parts) encoded += (hasNullableParts ? encodeNullablePart(part) : encodePart(part)) + END;
-  if (takesNull && 3 * encoded.length + NUMBER_LENGTH_MAX * parts.length < COLLECTION_LIMITS.indexKeyBytesMax)
+  if (3 * encoded.length + NUMBER_LENGTH_MAX * parts.length < COLLECTION_LIMITS.indexKeyBytesMax)
     return encoded;
   const length = measureData(key);
   if (length <= COLLECTION_LIMITS.indexKeyBytesMax) return encoded;
@@ -65,8 +65,8 @@ export function keyInRow(row: string): string {
   return row.slice(row.indexOf(END + END) + 2);
 }
 
-/** Whether a text has the form of a row. */
-export function isRow(text: string, takesNull = false): boolean {
+/** Whether a text has the form of a row, whose key may have a null only with `takesNull`. */
+export function isRow(text: string, takesNull: boolean): boolean {
   return (takesNull ? /^(?:[abns][^ ]* )+ / : /^(?:[bns][^ ]* )+ /).test(text);
 }
 

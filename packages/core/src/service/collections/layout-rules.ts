@@ -1,12 +1,9 @@
 import { isWellFormed } from "../../wire/utf8.ts";
-import { IN_PLACE_ADVICE } from "../interface/service-rules.ts";
+import { IN_PLACE_ADVICE } from "../interface/in-place-advice.ts";
 import type { CollectionRules, EntryFunction, LayoutRules } from "../storage/collection-rules.ts";
 import { isSchema } from "../values/standard-schema.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { hasOptions, tableRulesOf } from "./table-rules.ts";
-
-/** The rules of a collection without indexes and conversions. */
-export const PLAIN_RULES: CollectionRules = { indexes: new Map(), conversions: new Map() };
 
 /** The members of a service's definition that concern collections. */
 interface Declarations {
@@ -21,11 +18,7 @@ interface Declarations {
  * Reads the rules from a definition. `before` has the previous version's rules. Throws a TypeError for a
  * mistake in the definition.
  */
-export function layoutRulesOf(
-  definition: Declarations,
-  before: LayoutRules | undefined,
-  isOrdered: boolean,
-): LayoutRules {
+export function layoutRulesOf(definition: Declarations, before: LayoutRules | undefined): LayoutRules {
   const converts = entryFunctionsOf(definition, "convertEach", before);
   const repairs = entryFunctionsOf(definition, "repairEach", before);
   const rulesFor = (name: string, kind: unknown): CollectionRules => {
@@ -38,15 +31,14 @@ export function layoutRulesOf(
         repair: repairs.get(name),
         schema,
       });
-    const table = tableRulesOf(name, Object(kind), isOrdered);
-    return { indexes: indexesOf(name, kind), conversions, schema, table };
+    return { ...tableRulesOf(name, Object(kind)), indexes: indexesOf(name, kind), conversions, schema };
   };
   return new Map(Object.entries(definition.collections).map(([name, kind]) => [name, rulesFor(name, kind)]));
 }
 
 /** The rules of a collection that the next version leaves out. */
 export function withoutIndexes(rules: CollectionRules): CollectionRules {
-  return { ...rules, indexes: PLAIN_RULES.indexes };
+  return { ...rules, indexes: new Map() };
 }
 
 function entryFunctionsOf(

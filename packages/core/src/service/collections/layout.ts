@@ -1,5 +1,4 @@
 // What the catalog records about one collection.
-import type { Placement } from "./key-set.ts";
 
 /** An index as the catalog lists it. An index that is built anew gets a new id. */
 export interface IndexRecord {
@@ -9,13 +8,9 @@ export interface IndexRecord {
   isComplete: boolean;
 }
 
-/**
- * Where the next step continues: at a key, or at a position in the state's pages. Empty before the first
- * step.
- */
+/** The key at which the next step continues. Empty before the first step. */
 export interface Cursor {
   readonly key?: string;
-  readonly page?: readonly number[];
 }
 
 /** What one version does to the entries of earlier generations. */
@@ -29,9 +24,13 @@ interface ConversionRecord {
   readonly undoes?: string;
 }
 
-/** The record of a collection that is ordered, or has had indexes or conversions. */
-export interface Layout extends Placement {
+/** The record of a collection. */
+export interface Layout {
   readonly name: string;
+  /** Absent in the record of a hashed collection (`hashed-remains.ts`). */
+  isOrdered?: true;
+  /** Present in the record of a collection that is partly hashed. */
+  readonly move?: unknown;
   /**
    * Grows with each upgrade that converts the entries or adds an index. An entry of an earlier generation is
    * *outdated*.
@@ -53,7 +52,7 @@ export interface Layout extends Placement {
   cursor: Cursor | null;
   /** After an upgrade that has kept indexes: the key from which steps have yet to check these indexes. */
   uncheckedFrom?: string;
-  /** In an ordered collection: the type of the keys. */
+  /** The type of the keys; absent for texts. */
   keyType?: string;
   /** Present once the collection has had summed fields. */
   sums?: {

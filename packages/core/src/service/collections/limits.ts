@@ -7,7 +7,7 @@ export const COLLECTION_LIMITS = {
   indexesMax: 16,
   /** The most summed fields of one collection. */
   sumsMax: 8,
-  /** Under the rules "0.7", the most characters in the name of a collection. */
+  /** The most characters in the name of a collection. */
   nameLengthMax: 200,
   /** The longest key in an index, in bytes of JSON. */
   indexKeyBytesMax: 1_024,
@@ -28,13 +28,6 @@ export const COLLECTION_LIMITS = {
   catchUpFactor: 32,
   /** The unfit entries of one collection that a waiting upgrade lists. */
   flawsShown: 10,
-  /** The most nodes of dropped indexes that one step deletes. */
-  stepNodesMax: 500,
-  /**
-   * Steps visit a collection of up to this many entries in the order of its keys, and a larger one in the
-   * order of the state's pages.
-   */
-  keyOrderEntriesMax: 10_000,
   /**
    * An upgrade is refused if a conversion or a new index fails for all of this many first entries of a
    * collection.

@@ -116,7 +116,7 @@ class Machine {
 
   upgrade(place: number): void {
     const line = lineOf(versionAt(place, this.#orderedFrom)).slice(this.place);
-    new Convertible(this.service, line, this.#orderedFrom === undefined ? 4 : 7).prepare(`${place + 1}`)();
+    new Convertible(this.service, line).prepare(`${place + 1}`)();
     this.place = place;
     this.restart();
   }

@@ -4,13 +4,20 @@ import { ORDERED_MARK } from "../storage/entry-map.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 
+// The names of the entries that collections store. A collection's name has no colon and no number sign.
+//   an entry         NAME:KEY
+//   a failed key     NAME#!KEY
+//   an index's row   ##ID#ROW
+//   the catalog      ##, in the hashed tree
+export const CATALOG_NAME = "##";
+
 /** An iteration reads few keys at first, because many loops end early. */
 const BATCH = { first: 4, most: 64 };
 
 /** Is told the names of the next keys of an iteration, and the length of their prefix. */
 export type OnBatch = (names: readonly string[], start: number) => void;
 
-/** The keys of a collection or the rows of an index in the ordered tree: all names with one prefix. */
+/** The keys of a collection, its failed keys, or the rows of an index: all names with one prefix in the ordered tree. */
 export class OrderedKeys {
   readonly prefix: string;
   /** The lowest name above all names with the prefix. */
@@ -30,7 +37,24 @@ export class OrderedKeys {
     return this.#changes.size(this.prefix, this.#end, seen);
   }
 
-  /** To be called when a key is added (1) or removed (-1), or gets other amounts (0). */
+  /** Adds a key, which must not be in the set yet. */
+  add(key: string, amounts = ""): void {
+    this.#changes.set(this.prefix + key, amounts);
+    this.noteChange(key, 1);
+  }
+
+  setAmounts(key: string, amounts: string): void {
+    this.#changes.set(this.prefix + key, amounts);
+    this.noteChange(key, 0);
+  }
+
+  /** Removes a key, which must be in the set. */
+  remove(key: string): void {
+    this.#changes.delete(this.prefix + key);
+    this.noteChange(key, -1);
+  }
+
+  /** For a caller that has itself added a key (1), removed it (-1), or given it other amounts (0). */
   noteChange(key: string, added: number): void {
     this.#changes.observer?.wroteKey(this.prefix, key);
     this.#changes.resize(this.prefix, added);
@@ -45,7 +69,7 @@ export class OrderedKeys {
   }
 
   /** Yields the keys in `[from, to)`. Changes are visible for keys that the iteration has not reached yet. */
-  *between(from: string, to: string | undefined, reverse: boolean, onBatch?: OnBatch): Generator<string> {
+  *between(from: string, to?: string, reverse = false, onBatch?: OnBatch): Generator<string> {
     const seen = this.#changes.observer?.readRange(this.prefix, from, to);
     const note = reverse ? seenDownTo : seenUpTo;
     const range = { from: this.prefix + from, to: this.#endAt(to), reverse, limit: BATCH.first };
@@ -71,3 +95,18 @@ export class OrderedKeys {
 
 // The iterators of a collection inherit from these generators.
 freezeClass(OrderedKeys);
+
+/** The sorted keys of a collection. */
+export function keysOf(changes: CollectionChanges, collection: string): OrderedKeys {
+  return new OrderedKeys(changes, `${collection}:`);
+}
+
+/** The sorted keys of a collection's failed entries. */
+export function failedKeysOf(changes: CollectionChanges, collection: string): OrderedKeys {
+  return new OrderedKeys(changes, `${collection}#!`);
+}
+
+/** The sorted rows of an index. */
+export function rowsOf(changes: CollectionChanges, id: number): OrderedKeys {
+  return new OrderedKeys(changes, `${CATALOG_NAME}${id}#`);
+}

@@ -8,18 +8,6 @@ const TAG = /^c[0-9a-f]{8}\./;
 const FNV_OFFSET = 0x811c_9dc5;
 const FNV_PRIME = 0x0100_0193;
 const REMEDY = "pass the next of a page of the same range, or begin again without after";
-export const OUTSIDE_RANGE: string = `after lies outside the range: ${REMEDY}`;
-
-/** Makes, reads and checks cursors. */
-export interface Cursors {
-  readonly cursorOf: typeof cursorOf;
-  readonly rowInCursor: typeof rowInCursor;
-  readonly checkIndexCursor: typeof checkIndexCursor;
-  readonly checkKeyCursor: typeof checkKeyCursor;
-  readonly checkWithin: typeof checkWithin;
-}
-
-export const CURSORS: Cursors = { cursorOf, rowInCursor, checkIndexCursor, checkKeyCursor, checkWithin };
 
 export type ErrorOf = (message: string) => Error;
 
@@ -28,7 +16,7 @@ export type ErrorOf = (message: string) => Error;
  * the range. The values of `from` and `to` are left out, because a bound such as the present time moves from
  * page to page.
  */
-function cursorOf(
+export function cursorOf(
   index: string,
   { prefix = "", from = "", to, reverse = false }: Range,
   row: string,
@@ -39,13 +27,13 @@ function cursorOf(
   return `c${(sum >>> 0).toString(16).padStart(8, "0")}.${row}`;
 }
 
-/** The row of a cursor. A cursor of feature level 4, which a service may have stored, is only the row. */
-function rowInCursor(cursor: string): string {
+/** The row of a cursor. A service may have stored an older cursor, which is only the row. */
+export function rowInCursor(cursor: string): string {
   return cursor.replace(TAG, "");
 }
 
 /** Throws unless the cursor is of this index, direction, prefix and kinds of bounds. */
-function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
+export function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
   const row = rowInCursor(cursor);
   if (row !== cursor && cursor !== cursorOf(index, rows, row))
     throw errorOf(
@@ -54,17 +42,17 @@ function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: E
 }
 
 /** Throws if no page of a collection in this direction can have ended with `after`. */
-function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
+export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
   const { after } = range;
   // The empty text begins an ascending page, but a descending page would look like that of an empty range.
   if (after === "" && range.reverse && !isKey(after))
     throw errorOf(`with reverse, no key follows an empty after: ${REMEDY}`);
   if (!after) return;
-  if (TAG.test(after) && isRow(rowInCursor(after)) && !isKey(after))
+  if (TAG.test(after) && isRow(rowInCursor(after), false) && !isKey(after))
     throw errorOf(`after belongs to an index: ${REMEDY}`);
 }
 
 /** Throws if a cursor's position lacks the range's prefix. `from` or `to` may have passed the position. */
-function checkWithin({ prefix = "" }: Range, position: string, errorOf: ErrorOf): void {
-  if (!position.startsWith(prefix)) throw errorOf(OUTSIDE_RANGE);
+export function checkWithin({ prefix = "" }: Range, position: string, errorOf: ErrorOf): void {
+  if (!position.startsWith(prefix)) throw errorOf(`after lies outside the range: ${REMEDY}`);
 }

@@ -20,8 +20,7 @@ export function reportUnfitEntry(table: Table, report: (error: unknown) => void)
   if (table.rules.schema === undefined) return;
   for (const [key, { generation, json }] of firstOf(table.entriesFrom(""), SCHEMA_SAMPLE_ENTRIES)) {
     try {
-      if (generation === (table.layout?.generation ?? 0))
-        checkValue(table.name, table.rules, key, storedData(json));
+      if (generation === table.layout.generation) checkValue(table.name, table.rules, key, storedData(json));
     } catch (error) {
       report(error);
       return;
@@ -31,9 +30,7 @@ export function reportUnfitEntry(table: Table, report: (error: unknown) => void)
 
 /** The progress of each collection that has outdated entries or dropped indexes. */
 export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>): CollectionProgress[] {
-  const unfinished = catalog.layouts
-    .filter(({ remaining, move }) => remaining > 0 || move)
-    .map(({ name }) => name);
+  const unfinished = catalog.layouts.filter(({ remaining }) => remaining > 0).map(({ name }) => name);
   const names = new Set([...unfinished, ...catalog.dropped.map(({ collection }) => collection)]);
   return [...names].map((collection) => {
     const {
@@ -41,13 +38,12 @@ export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>)
       remaining = 0,
       failed = 0,
       cursor = null,
-      move,
       ...layout
     } = catalog.layoutOf(collection) ?? {};
     const dropping = catalog.dropped.filter((each) => each.collection === collection).map(({ name }) => name);
     return {
       collection,
-      isRunning: cursor !== null || move !== undefined || dropping.length > 0,
+      isRunning: cursor !== null || dropping.length > 0,
       total,
       remaining,
       failed,
@@ -55,13 +51,8 @@ export function progressOf(catalog: Catalog, tables: ReadonlyMap<string, Table>)
       ...namesIn(layout),
       // The notes of an abandoned preparation have no name.
       dropping: dropping.filter((name) => name !== ""),
-      ...(move && { move: { total: move.total, remaining: unmovedIn(tables.get(collection)) } }),
     };
   });
-}
-
-function unmovedIn(table: Table | undefined): number {
-  return table?.sets.reduce((sum, { hashed }) => sum + hashed.size, 0) ?? 0;
 }
 
 function namesIn({
@@ -79,7 +70,7 @@ function namesIn({
 /** Throws a `ConfigurationError` if outdated entries need a conversion that the rules lack. */
 export function checkProgram(tables: Iterable<Table>): void {
   for (const { name, layout, rules } of tables) {
-    const missing = layout?.conversions.find(
+    const missing = layout.conversions.find(
       ({ version, undoes }) => undoes === undefined && !rules.conversions.has(version),
     );
     if (missing === undefined) continue;
@@ -112,7 +103,7 @@ export function checkSample(table: Table, layout: Layout): void {
  */
 export function checkReversion(table: Table, version: string): void {
   const { name, layout, rules } = table;
-  if (rules.reversion?.version !== version || rules.conversions.get(version)?.repair || !layout?.failed)
+  if (rules.reversion?.version !== version || rules.conversions.get(version)?.repair || layout.failed === 0)
     return;
   try {
     for (const key of firstOf(table.failedKeys.between(""), COLLECTION_LIMITS.sampleEntries)) table.read(key);

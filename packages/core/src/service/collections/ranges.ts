@@ -3,15 +3,15 @@ import { utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
+import { freezeClass } from "../values/freeze-class.ts";
 import { countSize } from "../values/function-guard.ts";
 import { measureData } from "../values/plain-data.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import { causeOf } from "./errors.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
-import type { KeySet } from "./key-set.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import type { OnBatch } from "./ordered-keys.ts";
-import type { Cursors, ErrorOf } from "./page-cursor.ts";
+import type { OnBatch, OrderedKeys } from "./ordered-keys.ts";
+import { type ErrorOf, rowInCursor } from "./page-cursor.ts";
 
 /** Replies list these names, so a further name needs a new feature level. */
 export const BOUND_NAMES = { prefix: true, from: true, to: true } as const;
@@ -35,18 +35,12 @@ export function checkRange(range: Range, errorOf: ErrorOf): void {
 }
 
 /** Checks the range of an index, and returns the range of the index's rows. */
-export function rangeOfRows(
-  range: IndexRange,
-  cursors: Cursors,
-  isOrdered: boolean,
-  errorOf: ErrorOf,
-): Range {
+export function rangeOfRows(range: IndexRange, errorOf: ErrorOf): Range {
   checkOptions(range, INDEX_RANGE_NAMES, errorOf);
   checkPaging(range, errorOf);
   const { equals, prefix, from, to, limit, reverse = false } = range;
-  const after = rowAfter(range, cursors, isOrdered, errorOf);
-  const encodeKey = (key: unknown): string => encodeIndexKey(key, isOrdered);
-  const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeKey): string => {
+  const after = rowAfter(range, errorOf);
+  const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeIndexKey): string => {
     try {
       return encoder(range[name] as never);
     } catch (error) {
@@ -62,25 +56,25 @@ export function rangeOfRows(
     from: from === undefined ? "" : encode("from"),
     to: to === undefined ? to : encode("to"),
   };
-  const beginsEveryKey = isOrdered && Array.isArray(prefix) && prefix.length === 0;
+  const beginsEveryKey = Array.isArray(prefix) && prefix.length === 0;
   // An `equals` that is undefined by mistake must not select all entries.
   if (equals !== undefined || "equals" in range) {
     if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
     rows.prefix = rowOf(encode("equals"), "");
   } else if (prefix !== undefined && !beginsEveryKey)
-    rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeKey);
+    rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey);
   return rows as Range;
 }
 
-function rowAfter({ after }: IndexRange, cursors: Cursors, isOrdered: boolean, errorOf: ErrorOf) {
+function rowAfter({ after }: IndexRange, errorOf: ErrorOf) {
   if (typeof after !== "string") return undefined;
-  const row = cursors.rowInCursor(after);
-  if (isRow(row, isOrdered)) return row;
+  const row = rowInCursor(after);
+  if (isRow(row, true)) return row;
   throw errorOf("after must be the next of a page of this index");
 }
 
 /** The keys in a range, without regard to its limit. */
-export function keysIn(keys: KeySet, range: Range, onBatch?: OnBatch): Generator<string> {
+export function keysIn(keys: OrderedKeys, range: Range, onBatch?: OnBatch): Generator<string> {
   const [start, end] = boundsOf(range);
   return keys.between(start, end, Boolean(range.reverse), onBatch);
 }
@@ -110,6 +104,9 @@ export function* firstOf<Key>(keys: Iterable<Key>, limit: number): Generator<Key
     if (count === limit) return;
   }
 }
+
+// The iterators of a collection inherit from this generator.
+freezeClass(firstOf);
 
 /**
  * Makes a page of the first positions of a range. A position is a key of a collection, or a row of an index.

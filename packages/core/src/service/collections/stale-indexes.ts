@@ -14,7 +14,7 @@ import type { Table } from "./table.ts";
 /** The indexes that are stale in the first entries. Leaves out the entries that steps have yet to check. */
 export function findStaleIndexes(table: Table, countOf: (size: number) => number): IndexRecord[] {
   const { layout } = table;
-  if (layout === undefined || layout.indexes.length === 0) return [];
+  if (layout.indexes.length === 0) return [];
   const [end] = layout.uncheckedFrom === undefined ? [] : table.keys.between(layout.uncheckedFrom);
   const stale = new Set<IndexRecord>();
   for (const [key, entry] of firstOf(table.entriesFrom(""), countOf(table.keys.size))) {

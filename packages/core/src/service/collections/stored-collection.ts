@@ -12,35 +12,23 @@ import { ACCESS_STEPS } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { readValue, valueJson } from "./entry-functions.ts";
 import { duplicateKey } from "./errors.ts";
-import type { KeySet } from "./key-set.ts";
-import { CURSORS, type Cursors, type ErrorOf } from "./page-cursor.ts";
+import type { OrderedKeys } from "./ordered-keys.ts";
+import { checkKeyCursor, checkWithin, type ErrorOf } from "./page-cursor.ts";
 import { BOUND_NAMES, checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
 import { readOnly } from "./read-only.ts";
 import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
 import { givenKey, givenPage, showKey, shownKey, storedKey } from "./typed-keys.ts";
 
-/** The parts of a collection that a subclass can replace. */
-interface Parts {
-  readonly Index: typeof StoredIndex;
-  readonly cursors: Cursors;
-  readonly readOnly: typeof readOnly;
-  readonly dropsUndefined: boolean;
-}
-
-const PARTS: Parts = { Index: StoredIndex, cursors: CURSORS, readOnly, dropsUndefined: true };
-
 /** The methods of a collection. A service's functions get it through `handles.ts`. */
 export class StoredCollection {
   readonly #table: Table;
   readonly #values: CollectionChanges;
-  readonly #parts: Parts;
   readonly #owner: ValueOwner;
 
-  constructor(table: Table, values: CollectionChanges, parts: Parts = PARTS) {
+  constructor(table: Table, values: CollectionChanges) {
     this.#table = table;
     this.#values = values;
-    this.#parts = parts;
     this.#owner = {
       name: table.name,
       save: (open) => this.#save(open),
@@ -64,8 +52,7 @@ export class StoredCollection {
     const bytes = this.#table.read(key, entryName);
     if (bytes === undefined) return undefined;
     const value = parseStored(decodeUtf8(bytes));
-    if (typeof value !== "object" || open === null || !open.countRead(bytes.length))
-      return this.#parts.readOnly(value);
+    if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return readOnly(value);
     return open.add(this.#opened(key, entryName, value, dataOfParsed(value)));
   }
 
@@ -89,7 +76,7 @@ export class StoredCollection {
 
   #write(key: string, value: Json): void {
     const entryName = this.#table.prefix + key;
-    const data = this.#read(key, value);
+    const data = readValue(this.#table, key, value);
     const json = valueJson(this.#table.name, data);
     const old = this.#values.open?.use(entryName);
     const isNew = !this.#table.has(key, entryName);
@@ -122,11 +109,10 @@ export class StoredCollection {
   page(given: Range<IndexKey> = {}): CollectionPage<Json, IndexKey> {
     const table = this.#table;
     const range = this.#storedRange(given);
-    const { cursors } = this.#parts;
     const errorOf = rangeErrorOf(table);
     checkRange(range, errorOf);
-    cursors.checkKeyCursor(range, (key) => table.has(key), errorOf);
-    if (range.after) cursors.checkWithin(range, range.after, errorOf);
+    checkKeyCursor(range, (key) => table.has(key), errorOf);
+    if (range.after) checkWithin(range, range.after, errorOf);
     const page = givenPage(table.rules, pageOf(keysIn(table.keys, range), this.#entryAt, range, errorOf));
     return page.more ? { ...page, next: givenKey(table.rules, page.next as string) } : page;
   }
@@ -141,9 +127,7 @@ export class StoredCollection {
 
   index(name: string): StoredIndex {
     const { name: collection, rules } = this.#table;
-    const { Index, cursors } = this.#parts;
-    if (rules.indexes.has(name))
-      return new Index(name, this.#table, this.#values, { entryAt: this.#entryAt, cursors });
+    if (rules.indexes.has(name)) return new StoredIndex(name, this.#table, this.#values, this.#entryAt);
     countValue(name);
     const declared =
       rules.indexes.size === 0
@@ -156,20 +140,16 @@ export class StoredCollection {
     countAccess(ACCESS_STEPS.listedEntry);
     if (this.#values.open !== null) return { key, value: this.#valueAt(key) as Json, storedBytes: undefined };
     const bytes = present(this.#table.read(key), "an entry for each key");
-    return { key, value: this.#parts.readOnly(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };
+    return { key, value: readOnly(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };
   };
 
   #opened(key: string, name: string, value: Json, data: CheckedData): OpenValue {
     return { owner: this.#owner, key, name, value, data };
   }
 
-  #read(key: string, value: Json): CheckedData {
-    return readValue(this.#table, key, value, this.#parts.dropsUndefined);
-  }
-
   #save(open: OpenValue): void {
     countAccess(ACCESS_STEPS.collection);
-    const data = this.#read(open.key, open.value);
+    const data = readValue(this.#table, open.key, open.value);
     if (!isSameData(data, open.data))
       this.#table.write(open.key, { json: valueJson(this.#table.name, data), data }, "in place", open.name);
     open.data = data;
@@ -177,7 +157,7 @@ export class StoredCollection {
 
   #checkSkipped({ key, value, data: before }: OpenValue, lookedUp: readonly LookedUp[]): void {
     const table = this.#table;
-    const data = this.#read(key, value);
+    const data = readValue(this.#table, key, value);
     if (isSameData(data, before)) return;
     const missed = lookedUp.find(
       (each) => table.shownBy(each, key, data) !== table.shownBy(each, key, before),
@@ -192,16 +172,16 @@ export class StoredCollection {
 
   #storedKey(key: unknown): string {
     const { name, rules } = this.#table;
-    if (rules.table?.keyType !== undefined) return storedKey(name, rules.table.keyType, key);
+    if (rules.keyType !== undefined) return storedKey(name, rules.keyType, key);
     if (typeof key === "string") return key;
-    const couldBeTyped = rules.table && (typeof key === "number" || Array.isArray(key));
+    const couldBeTyped = typeof key === "number" || Array.isArray(key);
     const advice = ": for numbers and lists, declare the collection with withKey";
     throw new PlainDataError(`a key in ${name} is text${couldBeTyped ? advice : `, not ${typeof key}`}`);
   }
 
   #storedRange(range: Range<IndexKey>): Range {
     const { name, rules } = this.#table;
-    const type = rules.table?.keyType;
+    const type = rules.keyType;
     if (type === undefined || typeof range !== "object" || range === null || Array.isArray(range))
       return range as Range;
     const stored: Record<string, unknown> = { ...range };
@@ -214,7 +194,7 @@ export class StoredCollection {
     return stored;
   }
 
-  #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [KeySet, Range] {
+  #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [OrderedKeys, Range] {
     checkOptions(range, BOUND_NAMES, errorOf);
     const stored = this.#storedRange(range ?? {});
     checkRange(stored, errorOf);
@@ -233,7 +213,7 @@ export class StoredCollection {
 freezeClass(StoredCollection);
 
 /** Checks a range, and returns its stored keys. */
-export function checkedKeys(table: Table, range: Range): Generator<string> {
+function checkedKeys(table: Table, range: Range): Generator<string> {
   checkRange(range, rangeErrorOf(table));
   const keys = keysIn(table.keys, range);
   return range.limit === undefined ? keys : firstOf(keys, range.limit);

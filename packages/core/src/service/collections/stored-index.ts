@@ -10,10 +10,9 @@ import { WORK } from "../values/work.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { keyInRow } from "./index-key.ts";
-import type { KeySet } from "./key-set.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import type { OnBatch } from "./ordered-keys.ts";
-import type { Cursors, ErrorOf } from "./page-cursor.ts";
+import type { OnBatch, OrderedKeys } from "./ordered-keys.ts";
+import { checkIndexCursor, checkWithin, cursorOf, type ErrorOf } from "./page-cursor.ts";
 import { BOUND_NAMES, boundsOf, keysIn, pageOf, rangeOfRows, type SizedEntry } from "./ranges.ts";
 import type { Table } from "./table.ts";
 import { givenKey, givenPage } from "./typed-keys.ts";
@@ -24,19 +23,12 @@ export class StoredIndex {
   readonly #table: Table;
   readonly #values: CollectionChanges;
   readonly #entryAt: (key: string) => SizedEntry;
-  readonly #cursors: Cursors;
 
-  constructor(
-    name: string,
-    table: Table,
-    values: CollectionChanges,
-    { entryAt, cursors }: { readonly entryAt: (key: string) => SizedEntry; readonly cursors: Cursors },
-  ) {
+  constructor(name: string, table: Table, values: CollectionChanges, entryAt: (key: string) => SizedEntry) {
     this.#name = name;
     this.#table = table;
     this.#values = values;
     this.#entryAt = entryAt;
-    this.#cursors = cursors;
     Object.freeze(this);
   }
 
@@ -58,7 +50,7 @@ export class StoredIndex {
       pageOf(keysIn(this.#rows(), rows, onBatch), entryAt, rows, this.#rangeError),
     );
     if (!page.more) return page;
-    return { ...page, next: this.#cursors.cursorOf(this.#identity(), rows, page.next as string) };
+    return { ...page, next: cursorOf(this.#identity(), rows, page.next as string) };
   }
 
   count(range?: IndexRange): number {
@@ -69,7 +61,7 @@ export class StoredIndex {
     return sumOf(this.#table, this.#values, field, (errorOf) => this.#select(range, errorOf));
   }
 
-  #select(range: IndexRange | undefined, errorOf: ErrorOf): [KeySet, Range] {
+  #select(range: IndexRange | undefined, errorOf: ErrorOf): [OrderedKeys, Range] {
     checkOptions(range, { equals: true, ...BOUND_NAMES }, errorOf);
     const rows = this.#rangeOfRows(range ?? {}, errorOf);
     return [this.#rows(), rows];
@@ -77,7 +69,7 @@ export class StoredIndex {
 
   /** Reads ahead the entries of the first `limit` rows. Neighbouring rows have their entries on different pages. */
   #entriesAhead(limit = Number.POSITIVE_INFINITY): OnBatch {
-    const { prefix } = this.#table.keys.ordered;
+    const { prefix } = this.#table;
     let left = limit;
     return (names, start) => {
       this.#values.readAhead(() => names.slice(0, left).map((name) => prefix + keyInRow(name.slice(start))));
@@ -99,24 +91,23 @@ export class StoredIndex {
   }
 
   #rangeOfRows(range: IndexRange, errorOf = this.#rangeError): Range {
-    const rows = rangeOfRows(range, this.#cursors, this.#table.rules.table !== undefined, errorOf);
-    if (typeof range.after === "string")
-      this.#cursors.checkIndexCursor(this.#identity(), rows, range.after, errorOf);
-    if (typeof rows.after === "string") this.#cursors.checkWithin(rows, rows.after, errorOf);
+    const rows = rangeOfRows(range, errorOf);
+    if (typeof range.after === "string") checkIndexCursor(this.#identity(), rows, range.after, errorOf);
+    if (typeof rows.after === "string") checkWithin(rows, rows.after, errorOf);
     return rows;
   }
 
   /** Changes when the index is built anew, because its keys may then have another meaning. */
   #identity(): string {
-    const id = this.#table.layout?.indexes.find(({ name }) => name === this.#name)?.id;
+    const id = this.#table.layout.indexes.find(({ name }) => name === this.#name)?.id;
     return `${this.#table.name}:${id}:${this.#name}`;
   }
 
   /** The rows, with the running command's changes. Throws if the index is incomplete. */
-  #rows(): KeySet {
+  #rows(): OrderedKeys {
     // Values that the command has changed in place may have other keys by now.
     this.#values.open?.saveForLookup(this.#table.name, this.#name);
-    const index = this.#table.layout?.indexes.find(({ name }) => name === this.#name);
+    const index = this.#table.layout.indexes.find(({ name }) => name === this.#name);
     const { id, isComplete } = present(index, "a record of each index");
     if (isComplete) return this.#table.rows(id);
     throw incompleteError(this.#table, "the index", this.#name);
@@ -129,11 +120,11 @@ export class StoredIndex {
 freezeClass(StoredIndex);
 
 /** Checks the range of a count or sum, and returns what it selects. */
-type Select = (errorOf: ErrorOf) => [KeySet, Range];
+type Select = (errorOf: ErrorOf) => [OrderedKeys, Range];
 
 /** The sum of a field over a range of a collection or an index. */
 export function sumOf(table: Table, values: CollectionChanges, field: string, select: Select): number {
-  const { fields = [], columns, isComplete } = table.layout?.sums ?? {};
+  const { fields = [], columns, isComplete } = table.layout.sums ?? {};
   const at = fields.indexOf(field);
   if (at < 0) {
     countValue(field);
@@ -148,14 +139,12 @@ export function sumOf(table: Table, values: CollectionChanges, field: string, se
 /** The totals that the ordered tree keeps for such a range. */
 export function totalOf({ name }: Table, method: "count" | "sum", select: Select): Total {
   const [keys, bounds] = select((message) => new Error(`a ${method} in ${name}: ${message}`));
-  if (keys.hashedFrom === undefined) return keys.ordered.total(...boundsOf(bounds), method === "sum");
-  const message = `${name} has no ${method} until its entries are stored in key order: try again later`;
-  throw indexBuilding({ collection: name, index: method }, message);
+  return keys.total(...boundsOf(bounds), method === "sum");
 }
 
 /** The refusal of a read of an index or a sum that lacks outdated entries. */
 function incompleteError(table: Table, kind: "the index" | "the sum", name: string): Error {
-  const layout = present(table.layout, "a layout for a collection with indexes");
+  const { layout } = table;
   const subject = `${kind} ${name} of ${table.name}`;
   const data = { collection: table.name, index: name };
   const [failure] = layout.cursor === null ? table.failures(1) : [];

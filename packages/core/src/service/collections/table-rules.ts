@@ -1,4 +1,4 @@
-// Checks the declarations of a collection that need the rules "0.7".
+// Checks what a collection declares about its keys, unique indexes and sums.
 import { checkOptionNames } from "../../kernel/options.ts";
 import type { KeyType } from "../interface/collection-types.ts";
 import type { TableRules } from "../storage/collection-rules.ts";
@@ -9,7 +9,7 @@ export interface Declared {
   readonly schema?: unknown;
   readonly indexes?: object;
   readonly keyType?: unknown;
-  /** In a collection that `revertTo` only keeps: the type of the stored keys, which holds under all rules. */
+  /** In a collection that `revertTo` only keeps: the type of the stored keys. */
   readonly keptKeyType?: KeyType;
   readonly sums?: readonly unknown[];
   /** A method that got an argument which it does not take. */
@@ -18,23 +18,12 @@ export interface Declared {
 
 const PART_TYPES: readonly unknown[] = ["string", "number", "boolean"];
 
-/** Undefined without the rule. Throws a TypeError for a mistake. */
-export function tableRulesOf(name: string, declared: Declared, hasRule: boolean): TableRules | undefined {
+/** Throws a TypeError for a mistake. */
+export function tableRulesOf(name: string, declared: Declared): TableRules {
   if (declared.keptKeyType) return { keyType: declared.keptKeyType, unique: new Set(), sums: [] };
   const mistake = (message: string): Error => new TypeError(`the collection ${name}: ${message}`);
-  const { keyType = "string", sums = [], misusedMethod } = declared;
+  const { keyType = "string", sums = [] } = declared;
   const withOptions = Object.entries(declared.indexes ?? {}).filter(([, index]) => hasOptions(index));
-  if (!hasRule && keyType === "string" && sums.length + withOptions.length === 0) return undefined;
-  if (!hasRule)
-    throw mistake('withKey, withSums and indexes with options need rules: "0.7" in the definition');
-
-  const { nameLengthMax } = COLLECTION_LIMITS;
-  if (name.length > nameLengthMax) throw mistake(`a name may have ${nameLengthMax} characters`);
-  if (misusedMethod !== undefined)
-    throw mistake(
-      `${misusedMethod}() got an argument that it does not take: write collection(schema)` +
-        '.withKey(["string", "number"]).withIndexes({ byName: { key: (value) => value.name, unique: true } })',
-    );
   if (!isKeyType(keyType))
     throw mistake('withKey takes "string", "number", or a list of "string", "number" and "boolean"');
   for (const [index, options] of withOptions)
@@ -43,7 +32,18 @@ export function tableRulesOf(name: string, declared: Declared, hasRule: boolean)
     keyType: keyType === "string" ? undefined : keyType,
     unique: new Set(withOptions.filter(([, { unique }]) => unique).map(([index]) => index)),
     sums: summedFields(sums, mistake),
+    mistake: mistakeOf(name, declared),
   };
+}
+
+function mistakeOf(name: string, { misusedMethod }: Declared): string | undefined {
+  const { nameLengthMax } = COLLECTION_LIMITS;
+  if (name.length > nameLengthMax) return `a name may have ${nameLengthMax} characters`;
+  if (misusedMethod === undefined) return undefined;
+  return (
+    `${misusedMethod}() got an argument that it does not take: write collection(schema)` +
+    '.withKey(["string", "number"]).withIndexes({ byName: { key: (value) => value.name, unique: true } })'
+  );
 }
 
 /** Whether an index is declared as `{ key, unique }`, and not by its key function alone. */

@@ -13,8 +13,8 @@ import type { CollectionChanges } from "./collection-changes.ts";
 import { amountsOf, checkValue, convertEntry, indexKeysOf, storedData } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { rowOf } from "./index-key.ts";
-import { failedKeysOf, type KeySet, keysOf, rowsOf } from "./key-set.ts";
 import { builtIndexes, isScanned, type Layout, type NextLayout } from "./layout.ts";
+import { failedKeysOf, keysOf, type OrderedKeys, rowsOf } from "./ordered-keys.ts";
 import { firstOf } from "./ranges.ts";
 import {
   decodeEntry,
@@ -33,8 +33,6 @@ export interface Storage {
   readonly catalog: Catalog;
   /** The invocation of the running command or query. */
   invocation: Invocation | undefined;
-  /** The rule `preparedVersions`. */
-  hidesFailures?: boolean;
 }
 
 interface EncodedValue {
@@ -49,65 +47,51 @@ interface EncodedValue {
 export class Table {
   readonly name: string;
   rules: CollectionRules;
-  readonly keys: KeySet;
-  readonly #hashedPrefix: string;
+  readonly keys: OrderedKeys;
+  /** The beginning of the names of the entries. */
+  readonly prefix: string;
   readonly #storage: Storage;
   readonly #changes: CollectionChanges;
-  readonly failedKeys: KeySet;
+  readonly failedKeys: OrderedKeys;
   readonly unique: UniqueIndexes;
   /** One object for each index, so that an iteration notices changes. */
-  readonly #rows = new Map<number, KeySet>();
+  readonly #rows = new Map<number, OrderedKeys>();
 
   constructor(name: string, rules: CollectionRules, storage: Storage) {
     if (/[:#]/.test(name) || !isWellFormed(name))
       throw new TypeError(`a collection cannot be called ${name}: leave out colons and number signs`);
+    if (rules.mistake !== undefined) throw new TypeError(`the collection ${name}: ${rules.mistake}`);
     this.name = name;
     this.rules = rules;
-    this.#hashedPrefix = `${name}:`;
     this.#storage = storage;
     this.#changes = storage.changes;
     this.unique = new UniqueIndexes(this, storage.changes);
-    this.keys = keysOf(storage.changes, name, () => this.#layoutForEntries);
-    this.failedKeys = failedKeysOf(storage.changes, name, () => this.layout);
+    this.keys = keysOf(storage.changes, name);
+    this.prefix = this.keys.prefix;
+    this.failedKeys = failedKeysOf(storage.changes, name);
   }
 
-  /** Undefined if the collection is hashed, and has never had an index or a conversion. */
-  get layout(): Layout | undefined {
-    return this.#storage.catalog.layoutOf(this.name);
-  }
-
-  get #layoutForEntries(): Layout | undefined {
-    return this.#storage.catalog.layoutForEntries(this.name);
-  }
-
-  /** The beginning of the names of the entries. During a move, an entry may still be stored under another name. */
-  get prefix(): string {
-    return this.#layoutForEntries?.isOrdered ? this.keys.ordered.prefix : this.#hashedPrefix;
-  }
-
-  /** The keys, the failed keys, and the rows of each index. */
-  get sets(): KeySet[] {
-    return [this.keys, this.failedKeys, ...(this.layout?.indexes ?? []).map(({ id }) => this.rows(id))];
+  get layout(): Layout {
+    return present(this.#storage.catalog.layoutOf(this.name), "a layout for each collection");
   }
 
   /** Whether a refusal leaves out the failed entry, which the caller may have no right to know. */
   get hidesFailures(): boolean {
-    const { hidesFailures, invocation } = this.#storage;
-    return hidesFailures === true && invocation !== undefined && this.rules.table !== undefined;
+    return this.#storage.invocation !== undefined;
   }
 
   /** Adds a key to one of a preparation's sets, unless it is there. */
   note(id: number, key: string): void {
     const keys = this.rows(id);
-    if (!this.#changes.has(keys.ordered.prefix + key)) keys.add(key);
+    if (!this.#changes.has(keys.prefix + key)) keys.add(key);
   }
 
   has(key: string, name: string = this.prefix + key): boolean {
-    return this.#changes.has(this.#storedName(key, name));
+    return this.#changes.has(name);
   }
 
-  rows(id: number): KeySet {
-    const rows = this.#rows.get(id) ?? rowsOf(this.#changes, id, () => this.#layoutForEntries);
+  rows(id: number): OrderedKeys {
+    const rows = this.#rows.get(id) ?? rowsOf(this.#changes, id);
     this.#rows.set(id, rows);
     return rows;
   }
@@ -117,9 +101,9 @@ export class Table {
    * {@link conversionFailed}.
    */
   read(key: string, name: string = this.prefix + key): Uint8Array | undefined {
-    const bytes = this.#changes.bytes(this.#storedName(key, name));
-    const layout = this.#layoutForEntries;
-    if (bytes === undefined || layout === undefined) return bytes;
+    const bytes = this.#changes.bytes(name);
+    if (bytes === undefined) return undefined;
+    const layout = present(this.#storage.catalog.layoutForEntries(this.name), "a layout for each collection");
     return jsonOfGeneration(bytes, layout.generation) ?? this.#convert(layout, key, decodeEntry(bytes));
   }
 
@@ -131,31 +115,26 @@ export class Table {
     const isNew = how === "new";
     if (this.rules.schema) this.#isolated(() => checkValue(this.name, this.rules, key, value.data));
     const { layout } = this;
-    if (layout === undefined) this.#changes.set(name, value.json);
-    else {
-      this.#changes.checkWritable();
-      const old = isNew ? undefined : this.#replacedEntry(layout, key);
-      const next = this.#upToDate(layout, key, value);
-      if (this.rules.table?.unique.size)
-        this.unique.checkWrite(layout, { key, old, next }, how === "in place");
-      this.#replace(layout, { key, old, next }, name);
-    }
-    if (isNew) this.keys.add(key);
-    this.#changes.observer?.wroteEntry?.(this.name, key, this.rules.table?.keyType);
+    this.#changes.checkWritable();
+    const old = isNew ? undefined : this.#replacedEntry(layout, key);
+    const next = this.#upToDate(layout, key, value);
+    if (this.rules.unique.size > 0) this.unique.checkWrite(layout, { key, old, next }, how === "in place");
+    this.#replace(layout, { key, old, next }, name);
+    if (isNew) this.keys.noteChange(key, 1);
+    this.#changes.observer?.wroteEntry?.(this.name, key, this.rules.keyType);
   }
 
   /** Deletes an entry, which must exist. */
   delete(key: string): void {
     const { layout } = this;
-    if (layout === undefined) this.#changes.delete(this.prefix + key);
-    else this.#replace(layout, { key, old: this.#replacedEntry(layout, key), next: undefined });
-    this.keys.remove(key);
-    this.#changes.observer?.wroteEntry?.(this.name, key, this.rules.table?.keyType);
+    this.#replace(layout, { key, old: this.#replacedEntry(layout, key), next: undefined });
+    this.keys.noteChange(key, -1);
+    this.#changes.observer?.wroteEntry?.(this.name, key, this.rules.keyType);
   }
 
   /** What an index, or the sums, would store of a value. Throws {@link indexKeyFailed}. */
   shownBy(lookedUp: LookedUp, key: string, data: CheckedData): string | undefined {
-    const layout = present(this.layout, "a layout for a collection with lookups");
+    const { layout } = this;
     if (lookedUp === null) return amountsOf(layout, this.rules, key, data);
     const indexes = layout.indexes.filter(({ name }) => name === lookedUp);
     const [indexKey] = this.#isolated(() =>
@@ -183,10 +162,7 @@ export class Table {
       this.failedKeys.add(key);
       layout.failed += 1;
     }
-    this.#changes.set(
-      this.#storedName(key),
-      encodeEntry({ ...entry, failure: [layout.pass, updated.message] }),
-    );
+    this.#changes.set(this.prefix + key, encodeEntry({ ...entry, failure: [layout.pass, updated.message] }));
     onError?.(updated);
     return entry.json.length;
   }
@@ -212,26 +188,18 @@ export class Table {
   failures(count: number): FailedEntry[] {
     const keys = [...firstOf(this.failedKeys.between(""), count)];
     return keys.map((key) => ({
-      key: this.rules.table?.keyType ? jsonText(givenKey(this.rules, key)) : key,
+      key: this.rules.keyType ? jsonText(givenKey(this.rules, key)) : key,
       error: present(this.entry(key).failure, "a failure")[1],
     }));
   }
 
   entry(key: string): StoredEntry {
-    return decodeEntry(present(this.#changes.bytes(this.#storedName(key)), "an entry for each key"));
-  }
-
-  #storedName(key: string, name: string = this.prefix + key): string {
-    const isMoving = this.#layoutForEntries?.move !== undefined;
-    return isMoving && this.keys.isHashed(key) ? this.#hashedPrefix + key : name;
+    return decodeEntry(present(this.#changes.bytes(this.prefix + key), "an entry for each key"));
   }
 
   /** The entry that a write replaces; undefined if nothing depends on that entry. */
-  #replacedEntry(
-    { isOrdered, indexes, sums, remaining, next }: Layout,
-    key: string,
-  ): StoredEntry | undefined {
-    return isOrdered && indexes.length === 0 && sums === undefined && remaining === 0 && !next
+  #replacedEntry({ indexes, sums, remaining, next }: Layout, key: string): StoredEntry | undefined {
+    return indexes.length === 0 && sums === undefined && remaining === 0 && !next
       ? undefined
       : this.entry(key);
   }
@@ -279,15 +247,15 @@ export class Table {
   }
 
   /** Writes an entry and its rows, without any check. */
-  store(layout: Layout, { key, old, next }: EntryWrite, name?: string): void {
+  store(layout: Layout, { key, old, next }: EntryWrite, name: string = this.prefix + key): void {
     this.#storage.catalog.saveFitted(layout);
     const amounts = next?.amounts ?? "";
     const hasOtherAmounts = amounts !== (old?.amounts ?? "");
     const indexes = layout.next ? [...layout.indexes, ...builtIndexes(layout)] : layout.indexes;
     for (const { id } of indexes) this.#replaceRow(id, { key, old, next }, hasOtherAmounts);
-    if (next === undefined) this.#changes.delete(this.#storedName(key));
-    else this.#changes.set(this.#storedName(key, name), encodeEntry(next));
-    if (hasOtherAmounts) this.keys.setAmounts(key, amounts);
+    if (next === undefined) this.#changes.delete(name);
+    else this.#changes.set(name, encodeEntry(next));
+    if (hasOtherAmounts) this.keys.noteChange(key, 0);
   }
 
   #replaceRow(id: number, { key, old, next }: EntryWrite, hasOtherAmounts: boolean): void {

@@ -17,17 +17,17 @@ export function storedKey(collection: string, type: KeyType, key: unknown, isSta
     throw new PlainDataError(`${subject} ${describeKeyType(type)}, not ${given}`);
   }
   try {
-    return isStart && (key as unknown[]).length === 0 ? "" : encodeIndexKey(key, true);
+    return isStart && (key as unknown[]).length === 0 ? "" : encodeIndexKey(key);
   } catch (error) {
     throw new PlainDataError(`${collection}: ${causeOf(error)}`);
   }
 }
 
 /** A stored key as a service's functions get it. */
-export function givenKey({ table }: CollectionRules, stored: string): IndexKey {
-  if (table?.keyType === undefined) return stored;
+export function givenKey({ keyType }: CollectionRules, stored: string): IndexKey {
+  if (keyType === undefined) return stored;
   countSize(2 * SIZE_STEPS.keyCharacter * stored.length);
-  return typedKey(table.keyType, stored);
+  return typedKey(keyType, stored);
 }
 
 /** A page whose entries have their keys as a service's functions get them. */
@@ -35,7 +35,7 @@ export function givenPage(
   rules: CollectionRules,
   page: CollectionPage<Json>,
 ): CollectionPage<Json, IndexKey> {
-  if (rules.table?.keyType === undefined) return page;
+  if (rules.keyType === undefined) return page;
   return { ...page, entries: page.entries.map(([key, value]) => [givenKey(rules, key), value]) };
 }
 

@@ -2,8 +2,8 @@ import type { CollectionRules } from "../storage/collection-rules.ts";
 import type { CollectionChanges } from "./collection-changes.ts";
 import { duplicateKey, indexBuilding, indexIncomplete } from "./errors.ts";
 import { decodeIndexKey, hasNull, keyInRow, rowOf } from "./index-key.ts";
-import type { KeySet } from "./key-set.ts";
 import type { IndexRecord, Layout } from "./layout.ts";
+import type { OrderedKeys } from "./ordered-keys.ts";
 import { firstOf, keysIn } from "./ranges.ts";
 import type { EntryWrite, StoredEntry } from "./stored-entry.ts";
 import { showKey, shownKey } from "./typed-keys.ts";
@@ -13,7 +13,7 @@ interface IndexedTable {
   readonly name: string;
   readonly prefix: string;
   readonly rules: CollectionRules;
-  rows(id: number): KeySet;
+  rows(id: number): OrderedKeys;
   tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error;
 }
 

@@ -26,8 +26,8 @@ export interface NamingAccess<Keys extends AccessKeys> {
   readonly attachments?: { readonly [Key in Keys]?: unknown };
 }
 
-/** The `Rules` of a command's context, which has `erase` only if the definition has `attachments`. */
-export type RulesWith<Rules, Keys> = [Keys] extends [never] ? Rules : "0.7" | "attachments";
+/** Whether a command's context has `erase`, as it has only if the definition has `attachments`. */
+export type ErasesWith<Keys> = [Keys] extends [never] ? false : true;
 
 const DEFAULTS = { mayUpload: true, mayDownload: false } as const;
 

@@ -1,5 +1,4 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type {
   Answer,
   Arguments,
@@ -11,21 +10,15 @@ import type {
 import { type AnyFunction, type FunctionParts, partsOf } from "../calling/checked-function.ts";
 import type { AnyEvents, EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import { checkRoles } from "../calling/roles.ts";
-import { behaviourOf } from "../choose-behaviour.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
 import { layoutRulesOf } from "../collections/layout-rules.ts";
+import { callLimitsOf } from "../interface/call-limits.ts";
 import { checkResources } from "../interface/resources.ts";
+import { checkRulesName, namesEarlierRules, refuseEarlierRules } from "../interface/rules-name.ts";
 import type { Service, ServiceId } from "../interface/service.ts";
 import type { ServiceDescription } from "../interface/service-description.ts";
-import {
-  checkRulesName,
-  type RulesName,
-  type ServiceRules,
-  serviceRulesOf,
-} from "../interface/service-rules.ts";
 import { CustomState, PlainState } from "../plain-state/whole-states.ts";
-import { setupRulesAt } from "../storage/held-state.ts";
 import { decodeJson } from "../values/canonical-json.ts";
 import { hasDeclarations } from "../values/declared/declared-schema.ts";
 import { checkOutgoing } from "../values/declared/outgoing.ts";
@@ -81,10 +74,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
  */
 export interface DefinedService<Commands, Queries, Events = AnyEvents, State = unknown>
   extends Holding<State, Signatures<Commands, Queries, Events>> {
-  /**
-   * Creates the state machine for one replica, in the initial state. It behaves as at the newest feature
-   * level until the replica sets a level.
-   */
+  /** Creates the state machine for one replica, in the initial state. */
   create(): Service;
   /** The bytes of a command, without a version. Throws a TypeError if the arguments are not plain data. */
   command<N extends Name<Commands>>(name: N, ...args: Arguments<Commands[N]>): Uint8Array;
@@ -92,18 +82,15 @@ export interface DefinedService<Commands, Queries, Events = AnyEvents, State = u
   query<N extends Name<Queries>>(name: N, ...args: Arguments<Queries[N]>): Uint8Array;
   /** Decodes a verified result of the command or query `name`. Throws a `DecodeError`. */
   decode<N extends Name<Commands & Queries>>(name: N, result: Uint8Array): Answer<(Commands & Queries)[N]>;
-  /** Lists the commands, queries and events. `defineService` always provides this method. */
-  describe?(): ServiceDescription;
+  /** Lists the commands, queries and events. */
+  describe(): ServiceDescription;
   /** Exists only for type inference, and is never set. */
   readonly eventTypes?: Events;
 }
 
-// These overloads serve programs that import this released module, and need no further type parameters.
-// `destiny` has its own, because its result is another generic type, which cannot be a type argument.
-
 /**
- * Makes a service whose state is in collections. Throws a TypeError for a definition that contradicts itself.
- * @deprecated Use `defineService` of `destiny`, whose result clients can also call.
+ * {@link buildService} with inferred types, for the laboratory, which cannot import `destiny`. Clients can also call
+ * the result of that package's `defineService`.
  */
 export function defineService<
   Kinds extends CollectionKinds,
@@ -113,7 +100,6 @@ export function defineService<
   Founding = unknown,
   Old = unknown,
   Before = unknown,
-  Rules extends RulesName | undefined = undefined,
   Access extends AccessKeys = never,
 >(
   definition: CollectionsDefinition<
@@ -125,15 +111,11 @@ export function defineService<
     Old,
     Before,
     string,
-    Rules,
     string,
     Access
-  > & { readonly rules?: Rules } & NamingAccess<Access>,
-): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds, Rules>>;
-/**
- * Makes a service of functions over one state. Throws a TypeError for a definition that contradicts itself.
- * @deprecated Use `defineService` of `destiny`, whose result clients can also call.
- */
+  > &
+    NamingAccess<Access>,
+): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
   State extends object,
   Commands extends object,
@@ -163,15 +145,14 @@ export function buildService(
   countSize(10 * SIZE_STEPS.definition);
   // The copy also makes a plain object of a module, as `import * as definition` gives it.
   checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
-  const inForce = serviceRulesOf(NEWEST_FEATURE_LEVEL, checkRulesName(definition.rules));
-  const inPlace = inForce.currentRules ? inPlaceOf(definition, define) : undefined;
-  if (inPlace === undefined) return serviceOf(definition, inForce, sameAs);
-  return { ...serviceOf(withoutConversions(definition), inForce, undefined, inPlace.follows), inPlace };
+  checkRulesName(definition);
+  const inPlace = namesEarlierRules(definition) ? undefined : inPlaceOf(definition, define);
+  if (inPlace === undefined) return serviceOf(definition, sameAs);
+  return { ...serviceOf(withoutConversions(definition), undefined, inPlace.follows), inPlace };
 }
 
 function serviceOf(
   definition: AnyDefinition,
-  inForce: ServiceRules,
   sameAs: Contract | undefined,
   follows?: ServiceId,
 ): DefinedService<CommandsOver<object>, QueriesOver<object>> {
@@ -186,10 +167,9 @@ function serviceOf(
   const id: ServiceId = { name: definition.name, version: String(definition.version ?? 1) };
   const own = { ...id, commands, queries, events };
   const contract = follows ? contractAfter(follows, own, definition) : contractOf(own, definition, sameAs);
-  const form = storedFormOf(definition, sameAs, inForce.currentRules);
+  const form = storedFormOf(definition, sameAs);
   const { rules } = definition;
   const parts = {
-    rules,
     contract,
     roles: declaredRoles(definition, [...commands, ...queries]),
     attachments: attachmentQueries(definition),
@@ -207,8 +187,11 @@ function serviceOf(
     contract,
     allow,
     rules,
-    callLimits: behaviourOf(inForce).limitsOf(definition, allow),
-    create: () => Object.assign(new TypedService(id, parts), { allow, rules }),
+    callLimits: callLimitsOf(definition.limits, allow),
+    create() {
+      refuseEarlierRules(version);
+      return Object.assign(new TypedService(id, parts), { allow, rules });
+    },
     lendFunctions: (service) => (service as TypedService<object>).useFunctions(parts, form),
     previous: definition.previous,
     succession: { form, convert: definition.convert },
@@ -269,18 +252,10 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
   );
 }
 
-function storedFormOf(
-  definition: AnyDefinition,
-  sameAs: Contract | undefined,
-  isOrdered: boolean,
-): StoredForm {
+function storedFormOf(definition: AnyDefinition, sameAs: Contract | undefined): StoredForm {
   if ("collections" in definition) {
     const before = definition.previous?.succession?.form;
-    const declared = layoutRulesOf(
-      definition,
-      before?.kind === "collections" ? rulesIn(before) : undefined,
-      isOrdered,
-    );
+    const declared = layoutRulesOf(definition, before?.kind === "collections" ? rulesIn(before) : undefined);
     const rules = sameAs === undefined ? declared : withReversions(declared, definition, sameAs.version);
     return { kind: "collections", names: [...rules.keys()], rules };
   }
@@ -302,11 +277,12 @@ function beginningOf(definition: AnyDefinition, form: StoredForm): Beginning<obj
     return {
       schema,
       parameter: parameterAt(initial, 1),
-      hold: (rules, founding) =>
-        new CollectionsState(layouts, rules, {
+      hold: (founding, isProvisional) =>
+        new CollectionsState(layouts, {
+          isProvisional,
           initial: initial && ((state) => initial(state as never, founding)),
         }),
-      empty: () => new CollectionsState(layouts, setupRulesAt(NEWEST_FEATURE_LEVEL)),
+      empty: () => new CollectionsState(layouts),
     };
   }
   const { initial, snapshot, restore } = definition;
@@ -314,7 +290,7 @@ function beginningOf(definition: AnyDefinition, form: StoredForm): Beginning<obj
   if (snapshot === undefined && restore === undefined) {
     return {
       ...common,
-      hold: (_, founding) => new PlainState(initial(founding)),
+      hold: (founding) => new PlainState(initial(founding)),
       empty: () => new PlainState({}),
     };
   }
@@ -323,7 +299,7 @@ function beginningOf(definition: AnyDefinition, form: StoredForm): Beginning<obj
   }
   return {
     ...common,
-    hold: (_, founding) => new CustomState({ snapshot, restore }, () => initial(founding)),
+    hold: (founding) => new CustomState({ snapshot, restore }, () => initial(founding)),
     empty: () => new CustomState({ snapshot, restore }),
   };
 }

@@ -9,13 +9,13 @@ import type {
 } from "../collections/collection.ts";
 import type { ServiceLimits } from "../interface/call-limits.ts";
 import type { Resource } from "../interface/resources.ts";
-import type { RulesName } from "../interface/service-rules.ts";
+import type { RulesName } from "../interface/rules-name.ts";
 import type { Snapshots } from "../storage/held-state.ts";
 import type { DeclaredRefusal } from "../values/refusal.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import type { Compatibility, Signatures } from "../versions/from-previous.ts";
 import type { ServiceVersion } from "../versions/versions.ts";
-import type { AttachmentAccess, RulesWith } from "./attachment-access.ts";
+import type { AttachmentAccess, ErasesWith } from "./attachment-access.ts";
 
 /** A version of a service whose functions get this state. */
 export interface Holding<State, Types = unknown> extends ServiceVersion {
@@ -26,19 +26,8 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<
-  State,
-  Commands,
-  Queries,
-  Events,
-  Founding,
-  Old,
-  Before,
-  Names,
-  Rules,
-  Role,
-  Access,
-> extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
+interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access>
+  extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
    * The version of the service, `1` if absent. Raise the version when the same commands would lead to
@@ -47,16 +36,14 @@ interface CommonDefinition<
    */
   readonly version?: string | number;
   /**
-   * The behaviour that this version's functions get, named after the release that introduced it. Name the
-   * newest, `"0.7"`, which needs feature level 7. Without a name, a version keeps the behaviour under which it
-   * came into force.
+   * Not needed. `"0.7"` means the same as nothing, and a version with another name can only be a `previous`.
    */
   readonly rules?: RulesName;
-  /** Changes the limit of one call's work. Other clients wait while a call runs. Needs the rules `"0.7"`. */
+  /** Changes the limit of one call's work. Other clients wait while a call runs. */
   readonly limits?: ServiceLimits;
   /**
    * The version before this one, as `defineService` returned it. A replica runs that version until the
-   * cluster is upgraded. If absent under the rules `"0.7"`, version N follows the file that `destiny build` has
+   * cluster is upgraded. If absent, version N follows the file that `destiny build` has
    * written for version N − 1.
    */
   readonly previous?: Holding<Old, Before>;
@@ -67,10 +54,10 @@ interface CommonDefinition<
    * emit any.
    */
   readonly events?: Events;
-  /** The roles that commands and queries can require of a user. Needs the rules `"0.7"`. */
+  /** The roles that commands and queries can require of a user. */
   readonly roles?: readonly Role[];
-  /** Lets clients upload attachments, and says who may download them. Needs the rules `"0.7"` and feature level 8. */
-  readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Rules, Role>>>;
+  /** Lets clients upload attachments, and says who may download them. */
+  readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;
   /**
    * The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them.
    */
@@ -85,11 +72,11 @@ interface CommonDefinition<
       NoInfer<State>,
       EventsOf<NoInfer<Events>, "input">,
       Names,
-      RulesWith<Rules, Access>,
+      ErasesWith<Access>,
       NoInfer<Role>
     > &
     Synchronous<Commands>;
-  readonly queries?: Queries & QueriesOver<State, NoInfer<Rules>, NoInfer<Role>> & Synchronous<Queries>;
+  readonly queries?: Queries & QueriesOver<State, NoInfer<Role>> & Synchronous<Queries>;
 }
 
 /**
@@ -111,22 +98,9 @@ export interface ServiceDefinition<
   Old = unknown,
   Before = unknown,
   Names = string,
-  Rules = "0.7",
   Role = string,
   Access = never,
-> extends CommonDefinition<
-    State,
-    Commands,
-    Queries,
-    Events,
-    Founding,
-    Old,
-    Before,
-    Names,
-    Rules,
-    Role,
-    Access
-  > {
+> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access> {
   /**
    * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
    * `command(…)` and `query(…)`.
@@ -170,11 +144,10 @@ export interface CollectionsDefinition<
   Old = unknown,
   Before = unknown,
   Names = string,
-  Rules = "0.7",
   Role = string,
   Access = never,
 > extends CommonDefinition<
-    Collections<Kinds, Rules>,
+    Collections<Kinds>,
     Commands,
     Queries,
     Events,
@@ -182,30 +155,29 @@ export interface CollectionsDefinition<
     Old,
     Before,
     Names,
-    Rules,
     Role,
     Access
   > {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */
-  readonly initial?: (collections: Collections<Kinds, Rules>, founding: Founding) => void;
+  readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
   /**
    * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of
    * both versions, and one that this version lacks must be empty afterwards. `before` shows the data as it
    * was before the conversion. For large data, use `convertEach`.
    */
-  readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds, Rules>>>;
+  readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds>>>;
   /**
    * Converts collections of any size while the cluster serves:
    * `{ prices: (euros) => ({ cents: euros * 100 }) }`. A function runs when an entry is read, and in the
-   * background. Its result must depend only on its arguments. From feature level 4.
+   * background. Its result must depend only on its arguments.
    */
-  readonly convertEach?: NoInfer<ConvertEach<Old, Collections<Kinds, Rules>>>;
+  readonly convertEach?: NoInfer<ConvertEach<Old, Collections<Kinds>>>;
   /**
    * Gives this version's value to each entry for which `convertEach` of this or an earlier version has
    * failed.
    */
-  readonly repairEach?: NoInfer<RepairEach<Collections<Kinds, Rules>>>;
+  readonly repairEach?: NoInfer<RepairEach<Collections<Kinds>>>;
 }
 
 /** Either form of definition, with the type parameters erased. */

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { errorText } from "../../kernel/thrown.ts";
-import type { HeldState, StateRules } from "../storage/held-state.ts";
+import type { HeldState } from "../storage/held-state.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { withOriginal } from "../values/original-error.ts";
@@ -9,8 +9,8 @@ import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
 
 /** How a defined service gets its first state. */
 export interface Beginning<State> {
-  /** Runs `initial` and returns the resulting state. */
-  readonly hold: (rules: StateRules, founding: unknown) => HeldState<State>;
+  /** Runs `initial` and returns the resulting state. A provisional one holds only until the founding data is known. */
+  readonly hold: (founding: unknown, isProvisional: boolean) => HeldState<State>;
   /** A state without content, into which the first state can be loaded. */
   readonly empty: () => HeldState<State>;
   /**
@@ -39,7 +39,6 @@ export function foundState<State>(
   name: string,
   beginning: Beginning<State>,
   founding: Json | undefined,
-  rules: StateRules,
 ): HeldState<State> {
   const { hold, parameter, schema } = beginning;
   if (founding !== undefined && parameter === "none") {
@@ -63,7 +62,7 @@ export function foundState<State>(
   const unused = [checkedCopy()];
   try {
     // `initial` may change its data, so a second run gets a copy of its own.
-    return functionGuard().pure(() => hold(rules, unused.length > 0 ? unused.pop() : checkedCopy()));
+    return functionGuard().pure(() => hold(unused.length > 0 ? unused.pop() : checkedCopy(), false));
   } catch (error) {
     const message = `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`;
     throw withOriginal(new ConfigurationError(message), error);

@@ -9,10 +9,10 @@ import type {
 } from "../calling/call-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
-import type { RulesName } from "../interface/service-rules.ts";
+import type { RulesName } from "../interface/rules-name.ts";
 import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
-import type { AccessKeys, AttachmentAccess, NamingAccess, RulesWith } from "./attachment-access.ts";
+import type { AccessKeys, AttachmentAccess, ErasesWith, NamingAccess } from "./attachment-access.ts";
 
 /** Some of a service's commands and queries. */
 export interface ServicePart<Commands = object, Queries = object> {
@@ -23,7 +23,7 @@ export interface ServicePart<Commands = object, Queries = object> {
 }
 
 /** The state, events and roles of a service whose functions are in several files. */
-export interface Model<Members, State, Events, Rules, Role> {
+export interface Model<Members, State, Events, Erases, Role> {
   /**
    * Gives commands and queries the model's types. `schedule` takes the names of this part's commands, and
    * `schedule<typeof other>` those of another part.
@@ -34,10 +34,10 @@ export interface Model<Members, State, Events, Rules, Role> {
     Names extends PropertyKey = never,
   >(functions: {
     readonly commands?: Commands &
-      CommandsOver<State, Events, NoInfer<Names>, Rules, Role> &
+      CommandsOver<State, Events, NoInfer<Names>, Erases, Role> &
       Synchronous<Commands> &
       Record<Names, unknown>;
-    readonly queries?: Queries & QueriesOver<State, Rules, Role> & Synchronous<Queries>;
+    readonly queries?: Queries & QueriesOver<State, Role> & Synchronous<Queries>;
   }): ServicePart<Commands, Queries>;
   /**
    * The model's members with the functions of all parts, for `defineService`. Throws a TypeError if two parts
@@ -52,8 +52,8 @@ export interface Model<Members, State, Events, Rules, Role> {
   /** Exists only for type inference, and is never set. */
   readonly types?: {
     readonly state: State;
-    readonly command: DefinedContext<Events, never, Rules, Role>;
-    readonly query: DefinedQueryContext<Rules, Role>;
+    readonly command: DefinedContext<Events, never, Erases, Role>;
+    readonly query: DefinedQueryContext<Role>;
   };
 }
 
@@ -74,24 +74,24 @@ export type ContextOf<Of extends Typed, Kind extends "command" | "query" = "comm
   Of["types"]
 >[Kind];
 
-interface CommonMembers<Events, Rules, Role> {
-  readonly rules: Rules;
+interface CommonMembers<Events, Role> {
+  readonly rules?: RulesName;
   readonly events?: Events;
   readonly roles?: readonly Role[];
 }
 
-interface AccessMember<State, Rules, Role> {
+interface AccessMember<State, Role> {
   /** As in `defineService`. It gives the commands of all parts `context.erase`. */
-  readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Rules, Role>>>;
+  readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;
 }
 
-type ModelOf<Stored, State, Events, Rules, Role, Access> = Model<
+type ModelOf<Stored, State, Events, Role, Access> = Model<
   Stored &
-    CommonMembers<Events, Rules, Role> &
-    Pick<Required<AccessMember<State, Rules, Role>>, [Access] extends [never] ? never : "attachments">,
+    CommonMembers<Events, Role> &
+    Pick<Required<AccessMember<State, Role>>, [Access] extends [never] ? never : "attachments">,
   State,
   EventsOf<Events, "input">,
-  RulesWith<Rules, Access>,
+  ErasesWith<Access>,
   Role
 >;
 
@@ -111,27 +111,25 @@ const PART_NAMES = { commands: true, queries: true } as const;
  */
 export function defineModel<
   Kinds extends CollectionKinds,
-  Rules extends RulesName,
   Events extends EventKinds = EventKinds,
   const Role extends string = string,
   Access extends AccessKeys = never,
 >(
-  members: { readonly collections: Kinds } & CommonMembers<Events, Rules, Role> &
-    AccessMember<Collections<Kinds, Rules>, Rules, Role> &
+  members: { readonly collections: Kinds } & CommonMembers<Events, Role> &
+    AccessMember<Collections<Kinds>, Role> &
     NamingAccess<Access>,
-): ModelOf<{ readonly collections: Kinds }, Collections<Kinds, Rules>, Events, Rules, Role, Access>;
+): ModelOf<{ readonly collections: Kinds }, Collections<Kinds>, Events, Role, Access>;
 export function defineModel<
   State extends object,
-  Rules extends RulesName,
   Founding = unknown,
   Events extends EventKinds = EventKinds,
   const Role extends string = string,
   Access extends AccessKeys = never,
 >(
-  members: { readonly initial: (founding: Founding) => State } & CommonMembers<Events, Rules, Role> &
-    AccessMember<State, Rules, Role> &
+  members: { readonly initial: (founding: Founding) => State } & CommonMembers<Events, Role> &
+    AccessMember<State, Role> &
     NamingAccess<Access>,
-): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Rules, Role, Access>;
+): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Role, Access>;
 export function defineModel(members: object): object {
   countSize(SIZE_STEPS.definition);
   checkOptionNames(members, MODEL_NAMES, (message) => new TypeError(`defineModel: ${message}`));

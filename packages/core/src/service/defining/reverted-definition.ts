@@ -13,7 +13,7 @@ export function revertedDefinition(
   const form = previous.succession?.form;
   const kept =
     form?.kind === "collections"
-      ? form.names.map((name) => [name, { keptKeyType: rulesIn(form).get(name)?.table?.keyType }])
+      ? form.names.map((name) => [name, { keptKeyType: rulesIn(form).get(name)?.keyType }])
       : [];
   const collections = "collections" in definition && {
     collections: { ...Object.fromEntries(kept), ...definition.collections },

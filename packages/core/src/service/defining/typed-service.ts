@@ -1,26 +1,23 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
-import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
-import type { Behaviour } from "../behaviour.ts";
 import { takeReferences, withoutTaken } from "../calling/attachment.ts";
-import type { CallContext, Declarations } from "../calling/call-context.ts";
+import { CallContext, type Declarations, ErasingContext } from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
+import { plainContext } from "../calling/plain-context.ts";
 import { requireRole } from "../calling/roles.ts";
-import { checkWriters, setCallUndeclared, setComparingLabels } from "../calling/sealed.ts";
-import { behaviourOf } from "../choose-behaviour.ts";
+import { checkWriters, setCallRunning, setCallUndeclared } from "../calling/sealed.ts";
 import type { Invocation } from "../interface/invocation.ts";
-import { MalformedOperation, type PagedState, type Service, type ServiceId } from "../interface/service.ts";
-import type { ServiceDescription } from "../interface/service-description.ts";
 import {
-  type KeptLevels,
-  type RulesName,
-  refuseEarlierRules,
-  rulesInForce,
-  serviceRulesOf,
-} from "../interface/service-rules.ts";
+  InvalidArguments,
+  MalformedOperation,
+  type PagedState,
+  type Service,
+  type ServiceId,
+} from "../interface/service.ts";
+import type { ServiceDescription } from "../interface/service-description.ts";
 import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
-import type { HeldState, StateRules } from "../storage/held-state.ts";
+import type { HeldState } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { applyToCopy } from "../values/constraints/direct-checks.ts";
 import { withDeclared } from "../values/declared/declared-schema.ts";
@@ -45,7 +42,6 @@ export interface ServiceParts<State> extends Declarations {
   readonly refusals: readonly DeclaredRefusal[];
   readonly roles?: readonly string[] | undefined;
   readonly contract: Contract;
-  readonly rules?: RulesName | undefined;
 }
 
 /** A call as a client has sent it, with the function that it names. */
@@ -63,24 +59,20 @@ export class TypedService<State> implements Service {
   readonly state: PagedState;
   readonly #heldState: HeldState<State>;
   #parts: ServiceParts<State>;
-  /** What commands may emit and schedule, at the cluster's feature level. */
+  /** What commands may emit and schedule. */
   #declarations: Declarations;
-  #behaviour: Behaviour;
   /** Whether the state is still the one that the constructor made. */
   #isProvisional = true;
   /** Whether the constructor could not make a state, because `initial` needs the founding data. */
   #awaitsFounding = false;
 
   constructor(id: ServiceId, parts: ServiceParts<State>) {
-    refuseEarlierRules({ ...id, rules: parts.rules });
     this.id = id;
-    this.#behaviour = behaviourOf(serviceRulesOf(NEWEST_FEATURE_LEVEL, parts.rules));
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
-    this.#heldState.rules = this.#behaviour.rules;
     this.state = this.#heldState.pages;
-    this.state.setFeatureLevel = (...given) => this.#setFeatureLevel(...given);
+    this.state.setFeatureLevel = (_level, founding, continues = false) => this.#start(founding, continues);
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
@@ -91,7 +83,6 @@ export class TypedService<State> implements Service {
     return this.#heldState.change(
       (state) => functionGuard().call(() => this.#run(call, state, invocation, this.#declarations)),
       invocation,
-      this.#behaviour.accessOf(operation, invocation?.reserve),
     );
   }
 
@@ -103,14 +94,13 @@ export class TypedService<State> implements Service {
     return this.#heldState.read(
       (state) => functionGuard().call(() => this.#run(call, state, invocation, null)),
       invocation,
-      this.#behaviour.accessOf(question),
     );
   }
 
   /** Continues on the same state with the functions of an equal definition. */
   useFunctions(parts: ServiceParts<State>, form: StoredForm): void {
     this.#parts = parts;
-    this.#declarations = { ...parts, taggedVersion: this.#declarations.taggedVersion };
+    this.#declarations = { ...parts, taggedVersion: this.id.version };
     this.#heldState.useFunctions?.(form);
   }
 
@@ -126,10 +116,9 @@ export class TypedService<State> implements Service {
     const work = invocation?.work;
     if (work !== undefined) work.units += WORK.typedCall + bytes.length / WORK.decodedBytesPerUnit;
     const [name, args] = parseCall(bytes);
-    const { taggedVersion } = this.#declarations;
-    const tag = taggedVersion === undefined ? undefined : versionOf(bytes);
+    const tag = versionOf(bytes);
     // An upgrade tags the scheduled commands, so one without a tag is of this version.
-    const isOwn = taggedVersion === undefined || (tag === undefined && invocation?.isScheduled === true);
+    const isOwn = tag === undefined && invocation?.isScheduled === true;
     const route = routeOfCall(this.#parts.contract, isOwn ? this.id.version : tag || undefined, name);
     const target = functions.get(route.name);
     if (target === undefined) throw new MalformedOperation("nothing of this name");
@@ -152,26 +141,22 @@ export class TypedService<State> implements Service {
   ): Uint8Array {
     const { route, args, target, isTagged } = call;
     const { run, resultSchema } = target;
-    const behaviour = this.#behaviour;
-    const context = behaviour.contextOf(invocation, declarations, this.#parts.roles);
+    const isCommand = declarations !== null;
+    const Context = declarations?.attachments === undefined ? CallContext : ErasingContext;
+    const context = new Context(invocation, declarations, this.#parts.roles);
     try {
-      setComparingLabels(behaviour.rules.comparedLabels === true);
+      setCallRunning(true);
       const given = convertForward(route, args);
-      const checked = this.#checkArgument(given, call, {
-        invocation,
-        context,
-        isCommand: declarations !== null,
-      });
-      const further = behaviour.furtherArguments(context, declarations !== null, target);
-      const returned = this.#checkResult(run(state, checked, ...further));
+      const checked = this.#checkArgument(given, call, { invocation, context, isCommand });
+      const returned = checkResult(run(state, checked, plainContext(context, isCommand)));
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
       const version = isTagged ? route.version : undefined;
-      const bytes = encodeResult(convertBack(route, result), behaviour.rules, version);
+      const bytes = encodeResult(convertBack(route, result), version);
       // A replica copies the result at once. A caller without an invocation may keep it.
       return invocation === undefined ? bytes.slice() : bytes;
     } finally {
       setCallUndeclared(false);
-      setComparingLabels(false);
+      setCallRunning(false);
       context.end();
       // Throws `TimeNeeded` again, in case the function has caught it and then returned or thrown another
       // error.
@@ -191,7 +176,7 @@ export class TypedService<State> implements Service {
   ): unknown {
     const sent = isCommand && this.#parts.attachments !== undefined ? referencesIn(given) : [];
     const { output, found } = withDeclared(() =>
-      schema === undefined ? given : applyToCopy(schema, given, route.name, this.#behaviour.Failure),
+      schema === undefined ? given : applyToCopy(schema, given, route.name, InvalidArguments),
     );
     setCallUndeclared(
       invocation?.isScheduled !== true && !found.some(({ declaration }) => declaration.sealed),
@@ -200,25 +185,15 @@ export class TypedService<State> implements Service {
     if (sent.length + found.length === 0 || invocation?.isScheduled === true) return output;
     checkWriters(found, context);
     if (!isCommand) return output;
-    const uploads = withoutTaken(sent, found, this.#behaviour.rules.takenReferences === true);
-    takeReferences(uploads, schema && found, invocation);
+    takeReferences(withoutTaken(sent, found), schema && found, invocation);
     return output;
   }
 
-  #checkResult(result: unknown): unknown {
-    if (result instanceof Refusal) throw result;
-    if (typeof result !== "object" || tagOf(result) !== "Promise") return result;
-    // The caller gets an error in any case, so a rejection must not also end the process.
-    (result as PromiseLike<unknown>).then(undefined, () => undefined);
-    if (this.#behaviour.takesAsync) return result;
-    throw new PlainDataError("a command or query must not be async or return a promise");
-  }
-
-  /** Makes the state that holds until the feature level is known. */
+  /** Makes the state that holds until the founding data is known. */
   #provisionalState(): HeldState<State> {
     const { hold, empty, parameter, schema } = this.#parts.beginning;
     try {
-      if (schema === undefined) return hold(this.#behaviour.provisionalRules(), undefined);
+      if (schema === undefined) return hold(undefined, true);
     } catch (error) {
       if (parameter === "none") throw error;
     }
@@ -226,18 +201,10 @@ export class TypedService<State> implements Service {
     return empty();
   }
 
-  #setFeatureLevel(featureLevel: number, founding?: Json, continues = false, ...kept: KeptLevels): void {
-    const [serviceLevel, realmLevel] = kept;
-    const rules = rulesInForce({ featureLevel, serviceLevel, realmLevel }, this.#parts.rules);
-    this.#behaviour = behaviourOf(rules);
-    this.#heldState.rules = rules;
-    const taggedVersion = this.#behaviour.tagsVersions ? this.id.version : undefined;
-    this.#declarations = { ...this.#parts, taggedVersion };
-    this.#heldState.setFeatureLevel?.(featureLevel);
-    if (!this.#behaviour.takesAsync) this.#refuseAsyncFunctions();
+  #start(founding: Json | undefined, continues: boolean): void {
+    this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
-    else if (this.#awaitsFounding || (this.#behaviour.remakesFirstState && this.#isProvisional))
-      this.#makeFirstState(founding);
+    else if (this.#awaitsFounding || this.#isProvisional) this.#makeFirstState(founding);
     this.#isProvisional = false;
   }
 
@@ -254,18 +221,20 @@ export class TypedService<State> implements Service {
     );
   }
 
-  /**
-   * Makes the first state from the founding data. `initial` runs with plain references, as a command does,
-   * and under any guard against clocks and randomness that the caller has set up.
-   */
+  /** Makes the first state, under any guard against clocks and randomness that the caller has set up. */
   #makeFirstState(founding: Json | undefined): void {
-    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, {
-      ...this.#behaviour.rules,
-      plainReferences: true,
-    });
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;
   }
+}
+
+function checkResult(result: unknown): unknown {
+  if (result instanceof Refusal) throw result;
+  if (typeof result !== "object" || tagOf(result) !== "Promise") return result;
+  // The caller gets an error in any case, so a rejection must not also end the process.
+  (result as PromiseLike<unknown>).then(undefined, () => undefined);
+  throw new PlainDataError("a command or query must not be async or return a promise");
 }
 
 function tagOf(value: unknown): unknown {
@@ -291,18 +260,10 @@ function parse(bytes: Uint8Array): unknown {
   }
 }
 
-function encodeResult(
-  value: unknown,
-  { undefinedMembers }: StateRules,
-  version: string | undefined,
-): Uint8Array {
+function encodeResult(value: unknown, version: string | undefined): Uint8Array {
   // Below the limit, not at it: a reply spends a byte on saying that the command succeeded.
   const bytesMax = LIMITS.resultBytesMax - 1;
-  const result = jsonWithin(
-    bytesMax,
-    readData(value ?? null, ["result"], undefinedMembers),
-    tagOfVersion(version),
-  );
+  const result = jsonWithin(bytesMax, readData(value ?? null, ["result"]), tagOfVersion(version));
   if (typeof result === "number") throw new Error(`the result has ${result} bytes, and may have ${bytesMax}`);
   return result;
 }

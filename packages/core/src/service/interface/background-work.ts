@@ -23,8 +23,6 @@ export interface CollectionProgress {
   readonly versions: readonly string[];
   /** The indexes that are being built, and refuse lookups. */
   readonly building: readonly string[];
-  /** While the collection moves into the ordered tree: its entries and index rows, and those that are left. */
-  readonly move?: { readonly total: number; readonly remaining: number };
   /** The fields whose sums are being built, if there are any. */
   readonly summing?: readonly string[];
   /** The indexes that are being deleted. */
@@ -34,9 +32,9 @@ export interface CollectionProgress {
 /** A difference between a declared index and the stored one. */
 export interface IndexChange {
   readonly collection: string;
-  /** Empty if the whole collection must move into the ordered tree, or has other summed fields. */
+  /** Empty if the whole collection has other summed fields. */
   readonly index: string;
-  readonly kind: "added" | "removed" | "changed" | "ordered" | "summed";
+  readonly kind: "added" | "removed" | "changed" | "summed";
 }
 
 /** How declared indexes are compared with the stored ones. */
@@ -63,10 +61,9 @@ export interface BackgroundWork {
   step(onError?: (error: Error) => void): void;
   /** The collections that have unfinished work or failed entries. */
   progress(): CollectionProgress[];
-  /** Throws a `ConfigurationError` if stored entries need a conversion that the program lacks. */
+  /** Throws a `ConfigurationError` if stored entries need a conversion that the program lacks, or `destiny migrate`. */
   checkProgram(): void;
-  /** Finds the indexes that were edited without a new version. Absent before version 0.5.0. */
-  checkIndexes?(check: IndexCheck): IndexChange[];
-  /** Absent before version 0.8.0. */
-  readonly preparation?: Preparation;
+  /** Finds the indexes that were edited without a new version. */
+  checkIndexes(check: IndexCheck): IndexChange[];
+  readonly preparation: Preparation;
 }

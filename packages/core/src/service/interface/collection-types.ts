@@ -9,18 +9,17 @@ export interface Range<Key = string> {
   /** Whether to iterate in descending order. */
   readonly reverse?: boolean;
   /**
-   * Only keys that follow this key in the direction of the iteration: the `next` of the previous page. From
-   * feature level 4.
+   * Only keys that follow this key in the direction of the iteration: the `next` of the previous page.
    */
   readonly after?: Readonly<Key> | null | undefined;
-  /** The most entries. A page has 100 unless given, and at most 1,000. From feature level 4. */
+  /** The most entries. A page has 100 unless given, and at most 1,000. */
   readonly limit?: number | undefined;
 }
 
 /**
  * A map from keys to plain data, which may be larger than memory. Texts are ordered as by `<`. A command may
- * change a value in place after `get` or `set`, as with a `Map`. Values are frozen in queries, after a
- * command has read 16 MiB of values, and in clusters below feature level 3.
+ * change a value in place after `get` or `set`, as with a `Map`. Values are frozen in queries, and after a
+ * command has read 16 MiB of values.
  */
 export interface Collection<Value, Key = string> {
   /** How many keys there are. */
@@ -38,7 +37,7 @@ export interface Collection<Value, Key = string> {
   entries(range?: Range<Key>): IterableIterator<[Key, Value]>;
   /** Like {@link entries}, but yields only the keys. */
   keys(range?: Range<Key>): IterableIterator<Key>;
-  /** The first entries of a range, and where the next page begins. From feature level 4. */
+  /** The first entries of a range, and where the next page begins. */
   page(range?: Range<Key>): CollectionPage<Value, Key>;
 }
 
@@ -70,8 +69,8 @@ export type KeyOfType<Type> = Type extends keyof PartTypes
 
 /**
  * The key under which an index lists an entry. Booleans precede numbers, which precede texts. A list is one
- * key of several parts, and is ordered by its first part, then by its second, and so on. With
- * `rules: "0.7"` a part of a list may be null, which precedes all other parts.
+ * key of several parts, and is ordered by its first part, then by its second, and so on. A
+ * part of a list may be null, which precedes all other parts.
  */
 export type IndexKey = KeyPart | readonly [KeyPart | null, ...(KeyPart | null)[]];
 
@@ -118,25 +117,25 @@ export interface IndexedCollection<Value, Keys, Own = string> extends Collection
 }
 
 /**
- * A collection with the methods that `rules: "0.7"` adds. It is a type of its own, because tests build objects
+ * A collection with all its methods. It is a type of its own, because tests build objects
  * of the other types. `Summed` are the names of the summed fields.
  */
 export interface OrderedCollection<Value, Key = string, Summed = never, Keys = unknown>
   extends IndexedCollection<Value, Keys, Key> {
-  /** Like `set`, but refuses with `DUPLICATE_KEY` if the key exists. Needs `rules: "0.7"`. */
+  /** Like `set`, but refuses with `DUPLICATE_KEY` if the key exists. */
   insert(key: Readonly<Key>, value: Readonly<Value>): void;
-  /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
+  /** The number of entries in a range. Reads no entries. */
   count(range?: Bounds<Range<Key>>): number;
-  /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
+  /** The sum over a range of a field that `withSums` has declared. Reads no entries. */
   sum(field: Summed, range?: Bounds<Range<Key>>): number;
   index<Name extends keyof Keys & string>(name: Name): OrderedIndex<Value, Keys[Name], Key, Summed>;
 }
 
-/** An index with the methods that `rules: "0.7"` adds. */
+/** An index with all its methods. */
 export interface OrderedIndex<Value, Key = IndexKey, Own = string, Summed = never>
   extends CollectionIndex<Value, Key, Own> {
-  /** The number of entries in a range. Reads no entries. Needs `rules: "0.7"`. */
+  /** The number of entries in a range. Reads no entries. */
   count(range?: Bounds<IndexRange<Key>>): number;
-  /** The sum over a range of a field that `withSums` has declared. Reads no entries. Needs `rules: "0.7"`. */
+  /** The sum over a range of a field that `withSums` has declared. Reads no entries. */
   sum(field: Summed, range?: Bounds<IndexRange<Key>>): number;
 }

@@ -24,13 +24,9 @@ export function withReadersAdvice(text: string): string {
 }
 
 /** An event's readers, from `emit`. Options without readers throw, so no mistake publishes it. */
-export function readersOf(
-  options: unknown,
-  takesRoles: boolean,
-  declared?: readonly string[],
-): (string | RoleReader)[] {
+export function readersOf(options: unknown, declared?: readonly string[]): (string | RoleReader)[] {
   checkOptions(options, { readers: true }, (message) => new Error(`emit: ${message}`));
-  const readers = checkReaders((options as { readonly readers?: unknown }).readers, takesRoles);
+  const readers = checkReaders((options as { readonly readers?: unknown }).readers, true);
   for (const reader of readers) {
     if (typeof reader === "string" || declared === undefined) continue;
     countSize(SIZE_STEPS.item * declared.length);

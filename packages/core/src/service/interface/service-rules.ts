@@ -1,20 +1,17 @@
 // How a service's functions behave. These rules belong to a version of the service, so raising the cluster's
 // feature level changes none of its results.
 
-import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
+import type { RulesName } from "./rules-name.ts";
 
 /**
  * All sets of rules, the oldest first. `"unnamed"` is for a version that names none and comes into force at
  * feature level 6 or higher: such a version may have been written for any release up to 0.5.0.
  */
 const RULE_SETS = ["0.1", "0.2", "0.3", "0.4", "0.5", "unnamed", "0.6", "0.7"] as const;
-const NAMES = ["0.4", "0.5", "0.6", "0.7"] as const;
 
 /** A set of rules under which a version can run. */
 export type RuleSet = (typeof RULE_SETS)[number];
-/** What a definition can give as `rules`: the release whose behaviour its functions get. */
-export type RulesName = (typeof NAMES)[number];
 
 /** For each rule, the first set that has the rule. */
 const FIRST_SET = {
@@ -93,15 +90,6 @@ export type ServiceRules = Pick<Rules, "level" | KeptRule | OfferedRule> & { rea
   readonly [Name in keyof typeof FIRST_SET]: boolean;
 };
 
-/** Returns a definition's `rules`. Throws a TypeError for an unknown name. */
-export function checkRulesName(name: RulesName | undefined): RulesName | undefined {
-  if (name === undefined || NAMES.includes(name)) return name;
-  throw new TypeError(
-    `defineService: rules must be one of "${NAMES.join('", "')}", not ${JSON.stringify(name)}; ` +
-      "later rules need a later version of Destiny",
-  );
-}
-
 /** The rules of a version in a cluster of this feature level. */
 export function serviceRulesOf(featureLevel = 1, set: RuleSet = "0.7", realmLevel?: number): ServiceRules {
   const place = RULE_SETS.indexOf(set);
@@ -125,26 +113,3 @@ export function isPreparedAt(
   const { preparedVersions, currentRules } = serviceRulesOf(featureLevel, rules);
   return preparedVersions && currentRules;
 }
-
-/** Whether a version names rules that no longer run. It can still be the predecessor of another version. */
-export function namesEarlierRules({ rules = "0.7" }: { readonly rules?: RulesName | undefined }): boolean {
-  return rules !== "0.7";
-}
-
-/** Throws a `ConfigurationError` for a version that can only be a predecessor. */
-export function refuseEarlierRules(definition: {
-  readonly name: string;
-  readonly version: string;
-  readonly rules?: RulesName | undefined;
-}): void {
-  if (!namesEarlierRules(definition)) return;
-  const { name, version, rules } = definition;
-  throw new ConfigurationError(
-    `version ${version} of ${name} names the rules "${rules}", which Destiny no longer runs. ` +
-      "If a cluster has this version, run destiny migrate --check on its folder. Otherwise delete rules from the definition",
-  );
-}
-
-/** For a definition that converts something, and follows no version. */
-export const IN_PLACE_ADVICE =
-  'To edit a service in place, raise version to the next whole number, with rules "0.7" or later';

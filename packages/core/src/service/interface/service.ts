@@ -4,8 +4,9 @@ import type { Json } from "../values/canonical-json.ts";
 import type { BackgroundWork } from "./background-work.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
 import type { Resource } from "./resources.ts";
+import type { RulesName } from "./rules-name.ts";
 import type { ServiceDescription } from "./service-description.ts";
-import type { KeptLevels, RulesName } from "./service-rules.ts";
+import type { KeptLevels } from "./service-rules.ts";
 import type { EntryWatcher, StateObserver } from "./state-observer.ts";
 import type { StateView } from "./state-view.ts";
 

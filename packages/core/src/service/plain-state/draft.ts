@@ -1,9 +1,8 @@
 import type { StateObserver } from "../interface/state-observer.ts";
 import { PlainDataError } from "../values/canonical-json.ts";
 import { countSize } from "../values/function-guard.ts";
-import type { InheritedMembers } from "../values/inherited-members.ts";
 import { countJson } from "../values/json-writer.ts";
-import type { Path } from "../values/plain-data.ts";
+import { type Path, withPath } from "../values/plain-data.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import type { Growth } from "./growth.ts";
 
@@ -22,8 +21,6 @@ const WHOLE = "**";
 export interface DraftOwner {
   /** Present while a quota limits the state. */
   readonly growth: Growth | undefined;
-  /** Present with the rule `ordinaryObjects`. */
-  readonly inherited: InheritedMembers | undefined;
   readonly observer: StateObserver | undefined;
   /** The observer in a query; undefined in a command. */
   readonly queryObserver: StateObserver | undefined;
@@ -40,11 +37,6 @@ export interface DraftOwner {
   unwrap(value: unknown): unknown;
   /** Notes a change of a draft, the unwrapped values that the change assigned, and how to undo the change. */
   record(draft: Draft, values: readonly unknown[], undo: () => void): void;
-  /**
-   * The error to throw for a refused change of a draft. If the feature level allows, its message has the
-   * draft's path.
-   */
-  located(error: unknown, draft: Draft): unknown;
 }
 
 /** The parent and the key through which the transaction first reached a stored object. */
@@ -214,7 +206,7 @@ export abstract class Draft<Target extends object = object> {
   }
 
   protected refuse(message: string): never {
-    throw this.owner.located(new PlainDataError(message), this);
+    throw withPath(new PlainDataError(message), this.path);
   }
 }
 

@@ -1,7 +1,8 @@
 import { checkKey } from "../values/canonical-json.ts";
 import { countKeys } from "../values/checked-data.ts";
 import { countAccess, countSize } from "../values/function-guard.ts";
-import { takeMark } from "../values/inherited-members.ts";
+import { isInherited, takeMark } from "../values/inherited-members.ts";
+import { withPath } from "../values/plain-data.ts";
 import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
 import { Draft, isIndex } from "./draft.ts";
 
@@ -33,7 +34,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     this.countName(key);
     const target = this.targetForMember(key);
     if (Object.hasOwn(target, key)) return this.owner.expose(target[key], this, key);
-    return this.owner.inherited?.has(key, this.get, isMarked) === true ? target[key] : undefined;
+    return isInherited(key, this.get, isMarked) ? target[key] : undefined;
   }
 
   protected hasMember(key: string | symbol): boolean {
@@ -42,7 +43,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     this.countName(key);
     return (
       Object.hasOwn(this.targetForMember(key), key) ||
-      (typeof key === "string" && this.owner.inherited?.has(key, this.has, isMarked) === true)
+      (typeof key === "string" && isInherited(key, this.has, isMarked))
     );
   }
 
@@ -61,7 +62,6 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     const firstName = keys.findIndex((key) => !isIndex(key));
     if (firstName === -1) return keys;
     const names = keys.splice(firstName);
-    for (const name of names) this.owner.inherited?.noteText?.(name);
     const isNew = (key: string): boolean => this.#written?.get(key) === true;
     return keys.concat(names.filter((key) => !isNew(key)).sort(), names.filter(isNew));
   }
@@ -76,11 +76,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
 
   set(target: Members, key: string | symbol, value: unknown, receiver: object): boolean {
     // An assignment to an object that inherits from this one changes only that object.
-    if (
-      receiver !== this.proxy &&
-      this.owner.inherited &&
-      Object.prototype.isPrototypeOf.call(this.proxy, receiver)
-    )
+    if (receiver !== this.proxy && Object.prototype.isPrototypeOf.call(this.proxy, receiver))
       return Reflect.set({}, key, value, receiver);
     this.owner.checkWritable();
     if (typeof key !== "string") this.refuse("a symbol as a key is not plain data");
@@ -88,7 +84,7 @@ export class ObjectDraft extends Draft<Members> implements ProxyHandler<Members>
     try {
       checkKey(key);
     } catch (error) {
-      throw this.owner.located(error, this);
+      throw withPath(error, this.path);
     }
     const existed = Object.hasOwn(target, key);
     const old = target[key];

@@ -4,7 +4,6 @@ import { checkData, copyOf } from "../values/checked-data.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeData } from "../values/freeze-data.ts";
 import { countAccess, countSize } from "../values/function-guard.ts";
-import type { InheritedMembers } from "../values/inherited-members.ts";
 import { countJson } from "../values/json-writer.ts";
 import { withPath } from "../values/plain-data.ts";
 import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
@@ -22,7 +21,6 @@ import { ObjectDraft } from "./object-draft.ts";
  */
 export class Transaction implements DraftOwner {
   readonly growth: Growth | undefined;
-  readonly inherited: InheritedMembers | undefined;
   readonly observer: StateObserver | undefined;
   queryObserver: StateObserver | undefined;
   readonly #reserve: ((bytes: number) => void) | undefined;
@@ -35,31 +33,20 @@ export class Transaction implements DraftOwner {
    */
   readonly #assignedObjects = new Set<unknown>();
   readonly #undoSteps: (() => void)[] = [];
-  readonly #dropsUndefined: boolean;
   #mode: "write" | "read" | "ended" = "read";
 
-  /**
-   * `dropsUndefined` says whether the cluster has the feature `undefinedMembers`. `reserve` is that of the
-   * invocation. Without `inherited`, objects inherit nothing.
-   */
-  constructor(
-    dropsUndefined = true,
-    reserve?: (bytes: number) => void,
-    inherited?: InheritedMembers,
-    observer?: StateObserver,
-  ) {
+  /** `reserve` is that of the invocation. */
+  constructor(observer?: StateObserver, reserve?: (bytes: number) => void) {
     this.observer = observer;
-    this.inherited = inherited;
     this.#reserve = reserve;
     this.growth = reserve && new Growth((value) => this.unwrap(value));
-    this.#dropsUndefined = dropsUndefined;
   }
 
   /**
    * Runs a command. If the command throws, or leaves anything but plain data in the state, all its changes
-   * are undone. `freezes` freezes the objects that the command has made and stored.
+   * are undone. The objects that the command has made and stored are frozen.
    */
-  change<Result>(root: object, run: (state: object) => Result, freezes = false): Result {
+  change<Result>(root: object, run: (state: object) => Result): Result {
     try {
       this.#mode = "write";
       const result = run(this.#createDraft(root, null));
@@ -71,7 +58,7 @@ export class Transaction implements DraftOwner {
       throw error;
     } finally {
       this.#mode = "ended";
-      if (freezes && this.#assignedObjects.size > 0) freezeData(this.#assignedObjects, this.#drafts);
+      if (this.#assignedObjects.size > 0) freezeData(this.#assignedObjects, this.#drafts);
     }
   }
 
@@ -99,7 +86,6 @@ export class Transaction implements DraftOwner {
   }
 
   expose(value: unknown, parent: Draft, key: string): unknown {
-    if (typeof value === "string") this.inherited?.noteText?.(value);
     if (typeof value !== "object" || value === null) return value;
     const draft = this.#drafts.get(value);
     if (draft !== undefined) return draft.proxy;
@@ -118,10 +104,6 @@ export class Transaction implements DraftOwner {
     if (this.observer !== undefined) draft.reportChange(this.observer);
     for (const value of values)
       if (typeof value === "string") countAccess(value.length * ACCESS_STEPS.character);
-  }
-
-  located(error: unknown, draft: Draft): unknown {
-    return this.#dropsUndefined ? withPath(error, draft.path) : error;
   }
 
   #createDraft(target: object, location: Location | null): object {
@@ -156,9 +138,9 @@ export class Transaction implements DraftOwner {
   #check(draft: Draft, key: Step, replacements: Replacement[]): void {
     const target = draft.target as Record<string, unknown>;
     const value = target[key];
-    const reading = { dropsUndefined: this.#dropsUndefined, isCounted: true };
+    const reading = { dropsUndefined: true, isCounted: true };
     try {
-      if (value === undefined && this.#dropsUndefined && !Array.isArray(target)) {
+      if (value === undefined && !Array.isArray(target)) {
         replacements.push([target, key, undefined]);
       } else if (typeof value !== "object") {
         checkData(value, reading);
@@ -172,7 +154,7 @@ export class Transaction implements DraftOwner {
         replacements.push([target, key, copyOf(data)]);
       }
     } catch (error) {
-      throw this.located(PlainDataError.within(key, error), draft);
+      throw withPath(PlainDataError.within(key, error), draft.path);
     }
   }
 }

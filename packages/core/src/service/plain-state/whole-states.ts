@@ -1,15 +1,14 @@
-import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import type { Invocation } from "../interface/invocation.ts";
-import { serviceRulesOf } from "../interface/service-rules.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
 import type { StateView } from "../interface/state-view.ts";
-import type { BeginAccess, HeldState, Snapshots, StateFunctions, StateRules } from "../storage/held-state.ts";
+import type { HeldState, Snapshots, StateFunctions } from "../storage/held-state.ts";
 import { SnapshotPages, type Snapshotted } from "../storage/snapshot-pages.ts";
 import { decodeJson, encodeJson, ownedCopy } from "../values/canonical-json.ts";
 import type { Json } from "../values/checked-data.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { copyData } from "../values/plain-data.ts";
+import { Transaction } from "./transaction.ts";
 
 /**
  * A state of plain data, whose snapshot is canonical JSON. The cost of a command depends on the data that it
@@ -22,7 +21,6 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
       this.#observer = observer;
     },
   });
-  rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
   #root: Json & object;
   #observer: StateObserver | undefined;
 
@@ -30,18 +28,16 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
     this.#root = rootOf(copyData(initial, ["state"]));
   }
 
-  change<Result>(run: (state: State) => Result, _: Invocation | undefined, begin: BeginAccess): Result {
-    const result = begin(this.#observer).change(
-      this.#root,
-      (state) => run(state as State),
-      this.rules.frozenValues,
+  change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
+    const result = new Transaction(this.#observer, invocation?.reserve).change(this.#root, (state) =>
+      run(state as State),
     );
     this.pages.invalidate();
     return result;
   }
 
-  read<Result>(run: (state: State) => Result, _: Invocation | undefined, begin: BeginAccess): Result {
-    return begin(this.#observer).read(this.#root, (state) => run(state as State));
+  read<Result>(run: (state: State) => Result): Result {
+    return new Transaction(this.#observer).read(this.#root, (state) => run(state as State));
   }
 
   snapshot(): Uint8Array {
@@ -66,16 +62,13 @@ export function rootOf(state: unknown): Json & object {
 /**
  * A state of any type, with the service's own serialization. A snapshot of the whole state is taken after
  * every command, so that a command that leaves an unserializable state fails, instead of a later checkpoint.
- * With `plainReferences`, every command and query gets a newly restored state, so neither a query nor a
- * retained reference can change the state. Without that feature, the state is restored only after a command
- * throws.
+ * Every command and query gets a newly restored state, so neither a query nor a retained reference can change it.
  */
 export class CustomState<State> implements HeldState<State>, Snapshotted {
   readonly pages: SnapshotPages = Object.assign(new SnapshotPages(this), {
     view: (): StateView => ({ form: "custom", value: this.#snapshots.restore(copyOf(this.#bytes)) }),
   });
   #snapshots: Snapshots<State>;
-  rules: StateRules = serviceRulesOf(NEWEST_FEATURE_LEVEL);
   #bytes: Uint8Array = new Uint8Array(0);
   #state!: State;
 
@@ -106,7 +99,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
   }
 
   read<Result>(run: (state: State) => Result): Result {
-    if (this.rules.plainReferences) this.#state = this.#snapshots.restore(copyOf(this.#bytes));
+    this.#state = this.#snapshots.restore(copyOf(this.#bytes));
     return run(this.#state);
   }
 

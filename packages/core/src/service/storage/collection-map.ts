@@ -91,7 +91,5 @@ export class CollectionMap extends PagedMap implements EntryMap {
 
 function orderedIn({ ordered }: Entries): OrderedEntries {
   if (ordered !== undefined) return ordered;
-  throw new ConfigurationError(
-    'under the rules "0.7", the entries given to moveInto need their member ordered',
-  );
+  throw new ConfigurationError("the entries given to moveInto need their member ordered");
 }

@@ -17,13 +17,13 @@ export interface EntryConversion {
 export interface Reversion {
   readonly version: string;
   /**
-   * The version whose conversion gets the values as the earlier rules read them; null if that is not certain
+   * The version whose conversion gets the values as the earlier version reads them; null if that is not certain
    * for any.
    */
   readonly undoes: string | null;
 }
 
-/** What a version with the rules "0.7" declares about a collection in addition. */
+/** What a version declares about a collection's keys, unique indexes and sums. */
 export interface TableRules {
   /** Undefined for keys that are texts. */
   readonly keyType: KeyType | undefined;
@@ -31,17 +31,18 @@ export interface TableRules {
   readonly unique: ReadonlySet<string>;
   /** The summed fields, sorted. */
   readonly sums: readonly string[];
+  /** Why the version cannot store the collection. A stored program may have such a predecessor, so it must load. */
+  readonly mistake?: string | undefined;
 }
 
 /** What a version declares about one collection. */
-export interface CollectionRules {
+export interface CollectionRules extends TableRules {
   /** The key functions, sorted by the name of the index. */
   readonly indexes: ReadonlyMap<string, EntryFunction>;
   /** The conversions of this version and of the versions before it, by version. */
   readonly conversions: ReadonlyMap<string, EntryConversion>;
   readonly schema?: StandardSchema | undefined;
   readonly reversion?: Reversion | undefined;
-  readonly table?: TableRules | undefined;
 }
 
 /** The rules of a version's collections, by the name of the collection. */

@@ -17,8 +17,6 @@ export interface EntryMap {
   readAhead?(names: () => readonly string[]): void;
   /** Without `withSums`, only the count need be right. */
   total(from: string, to: string, withSums: boolean): Total;
-  /** Changes with every change of the hashed entries. Without it, nothing stays decoded between calls. */
-  readonly revision?: number;
 }
 
 const { charCodeAt } = String.prototype;

@@ -22,21 +22,16 @@ export class OpenValues {
   readonly #isBounded: boolean;
   #bytesRead = 0;
 
-  /** `freezes` freezes the values after the command. `isBounded` is that of {@link Lookups}. */
-  constructor(freezes: boolean, isBounded: boolean) {
-    this.#isBounded = isBounded;
-    this.#dropped = freezes ? [] : null;
+  /** With `isStrict`, the values are frozen after the command, and its {@link Lookups} are bounded. */
+  constructor(isStrict: boolean) {
+    this.#isBounded = isStrict;
+    this.#dropped = isStrict ? [] : null;
   }
 
   /** Adds a value that the command has read, and returns the value as the command gets it. */
   add(open: OpenValue): Json {
     this.set(open);
     return open.value;
-  }
-
-  /** As {@link save}, when the command has returned. The argument has the command's writes. */
-  commit(_writes: ReadonlyMap<string, unknown>): void {
-    this.save();
   }
 
   /** To be called when the command has returned or thrown. */

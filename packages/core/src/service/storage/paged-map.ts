@@ -40,7 +40,6 @@ export class PagedMap implements PagedState {
   #copy: CopyInProgress | null = null;
   /** How often `load` or `moveInto` has replaced the content. */
   #replacements = 0;
-  #writes = 0;
 
   constructor(options: { readonly pageCount?: number } = {}) {
     this.pageCount = options.pageCount ?? PAGES;
@@ -67,11 +66,6 @@ export class PagedMap implements PagedState {
    */
   get generation(): number {
     return this.#replacements + (this.#entries?.tree?.generation() ?? 0);
-  }
-
-  /** A number that also changes with each write. */
-  get revision(): number {
-    return this.generation + this.#writes;
   }
 
   moveInto(entries: Entries): void {
@@ -104,7 +98,6 @@ export class PagedMap implements PagedState {
    */
   put(key: Key, value: Uint8Array): boolean {
     if (!isText(key)) throw new MalformedOperation("a key with half of a surrogate pair");
-    this.#writes += 1;
     this.onChange?.(key);
     if (this.#entries !== null) return this.#entries.put(bytesOf(key), value);
     const text = textOf(key);
@@ -121,7 +114,6 @@ export class PagedMap implements PagedState {
 
   /** Removes a key, and says whether it was there. */
   delete(key: Key): boolean {
-    this.#writes += 1;
     if (this.#entries !== null) return isText(key) && this.#entries.delete(bytesOf(key));
     const text = textOf(key);
     const index = pageIndex(text, this.pageCount);

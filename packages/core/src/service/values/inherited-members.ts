@@ -6,17 +6,6 @@ export const INHERITED_NAMES: ReadonlySet<string> = new Set([
   ...["toLocaleString", "toString", "valueOf"],
 ]);
 
-/**
- * Decides what the objects of a plain state inherit during one call. Libraries need `constructor`, but
- * `balances[name]` must stay undefined if a client passes that name (docs/adr/service-realm.md).
- */
-export interface InheritedMembers {
-  /** Notes a text that the call has read from the state. */
-  noteText?(text: string): void;
-  /** `trap` is the running function of the proxy's handler. */
-  has(name: string, trap: Callee, isMarked: boolean): boolean;
-}
-
 let marked: unknown;
 
 /** Compiled code passes an object through this function directly before it reads a member that it spells. */
@@ -32,11 +21,13 @@ export function takeMark(object: object): boolean {
   return isMarked;
 }
 
-/** An object inherits a member only at the places that the realm's compiler has marked. */
-export const MARKED_MEMBERS: InheritedMembers = {
+/**
+ * Whether an object of a plain state inherits a member. Libraries need `constructor`, but `balances[name]` must stay
+ * undefined if a client passes that name (docs/adr/service-realm.md). So an object inherits only at the places that
+ * the realm's compiler has marked. `trap` is the running function of the proxy's handler.
+ */
+export function isInherited(name: string, trap: Callee, isMarked: boolean): boolean {
+  if (isMarked) return INHERITED_NAMES.has(name);
   // Some versions of Node compare two objects' prototypes, and others their constructors.
-  has: (name, trap, isMarked) =>
-    isMarked
-      ? INHERITED_NAMES.has(name)
-      : name === "constructor" && functionGuard().isComparedByNode?.(trap) === true,
-};
+  return name === "constructor" && functionGuard().isComparedByNode?.(trap) === true;
+}

@@ -88,7 +88,7 @@ test("a conversion drops undefined members from level 4 on", () => {
   const convert = (level: number) => {
     const { defined, service } = start(PLAIN, level);
     const next = start({ ...PLAIN, version: 2, previous: defined, convert: () => ({ a: undefined }) });
-    const running = new Convertible(service, [defined, next.defined], level);
+    const running = new Convertible(service, [defined, next.defined]);
     running.prepare("2")();
     next.service.state.load(pagesOf(running.service.state));
     return next.run((state) => state);

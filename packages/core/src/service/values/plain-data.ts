@@ -1,8 +1,8 @@
 // Checks the values that users pass: arguments, results, states, events and founding data.
 //
-// With the feature `undefinedMembers`, a member that is `undefined` is dropped, and an error names the path of the refused value. An item
-// of a list that is `undefined` is refused: JSON's `null` in its place would be a value that the list's type does not allow. The texts
-// of errors become part of replies, so changing one needs a new feature level.
+// A member that is `undefined` is dropped, and an error names the path of the refused value. An item of a list that is
+// `undefined` is refused: JSON's `null` in its place would be a value that the list's type does not allow. The texts of
+// errors become part of replies, so changing one needs a new feature level.
 
 import { type CheckedData, checkData, copyOf, type Json } from "./checked-data.ts";
 import { PlainDataError, type Step } from "./data-errors.ts";
@@ -20,17 +20,17 @@ export type Path = readonly [name: string, ...steps: Step[]];
 const KEY_SHOWN_MAX = 60;
 const STEPS_SHOWN_AT_EACH_END = 6;
 
-/** Encodes a user's value as canonical JSON. `dropsUndefined` is the rule `undefinedMembers`. */
-export function encodeData(value: unknown, path: Path, dropsUndefined = true): Uint8Array {
-  return ownedJsonOf(readData(value, path, dropsUndefined));
+/** Encodes a user's value as canonical JSON. */
+export function encodeData(value: unknown, path: Path): Uint8Array {
+  return ownedJsonOf(readData(value, path));
 }
 
 /** Reads and checks a user's value, as work of the running call. */
-export function readData(value: unknown, path: Path, dropsUndefined = true): CheckedData {
+export function readData(value: unknown, path: Path): CheckedData {
   try {
-    return checkData(value, { dropsUndefined, isCounted: true });
+    return checkData(value, { dropsUndefined: true, isCounted: true });
   } catch (error) {
-    throw dropsUndefined ? withPath(error, path) : error;
+    throw withPath(error, path);
   }
 }
 
@@ -38,11 +38,11 @@ export function readData(value: unknown, path: Path, dropsUndefined = true): Che
  * Like {@link encodeData}, for a list that wraps a user's value, as a call wraps its argument. Errors leave
  * the list's index out.
  */
-export function encodeWrapped(list: readonly unknown[], path: Path, dropsUndefined = true): Uint8Array {
+export function encodeWrapped(list: readonly unknown[], path: Path): Uint8Array {
   try {
-    return ownedJsonOf(checkData(list, { dropsUndefined, isCounted: true }));
+    return ownedJsonOf(checkData(list, { dropsUndefined: true, isCounted: true }));
   } catch (error) {
-    throw dropsUndefined ? withPath(error, path, 1) : error;
+    throw withPath(error, path, 1);
   }
 }
 
@@ -52,8 +52,8 @@ export function measureData(value: unknown): number {
 }
 
 /** Like {@link encodeData}, but makes a deep copy. */
-export function copyData(value: unknown, path: Path, dropsUndefined = true): Json {
-  return copyOf(readData(value, path, dropsUndefined));
+export function copyData(value: unknown, path: Path): Json {
+  return copyOf(readData(value, path));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { checkOptionNames } from "../../kernel/options.ts";
 import type { Declarations } from "../calling/call-context.ts";
+import { IN_PLACE_ADVICE } from "../interface/in-place-advice.ts";
 import type { ServiceId } from "../interface/service.ts";
-import { IN_PLACE_ADVICE } from "../interface/service-rules.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 
 /** How a version takes one call or one type of event of the version before it. */
@@ -28,7 +28,7 @@ export interface Contract extends ServiceId, Declarations {
   isInPlace?: boolean;
   /** Whether such a version converts stored data, whose values may then have another meaning. */
   convertsData?: boolean;
-  /** The calls and events that are declared as in `previous`. Set by `matchContracts`, from feature level 8. */
+  /** The calls and events that are declared as in `previous`. Set by `matchContracts`. */
   alike?: Readonly<Record<"calls" | "events", ReadonlySet<string>>>;
 }
 

@@ -2,13 +2,12 @@ import type { OrderedRange } from "../../state-tree/entries.ts";
 import type { Total } from "../../state-tree/ordered/totals.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
 import { indexBuilding } from "../collections/errors.ts";
-import { PLAIN_RULES, withoutIndexes } from "../collections/layout-rules.ts";
+import { withoutIndexes } from "../collections/layout-rules.ts";
 import type { Collection } from "../interface/collection-types.ts";
-import type { RulesName } from "../interface/service-rules.ts";
 import { BufferedWrites } from "../storage/buffered-writes.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
-import { type Snapshots, type StateRules, setupRulesAt } from "../storage/held-state.ts";
+import type { Snapshots } from "../storage/held-state.ts";
 import { decodeJson, PlainDataError } from "../values/canonical-json.ts";
 import { withOriginal } from "../values/original-error.ts";
 import { encodeData } from "../values/plain-data.ts";
@@ -18,10 +17,7 @@ import { synchronous } from "../values/synchronous.ts";
  * Limits on one conversion of a service's data. They are needed because clients wait while a conversion runs.
  */
 const CONVERSION_LIMITS = {
-  /**
-   * The maximum number of entries of collections that are read or written, including the nodes of the index
-   * of keys.
-   */
+  /** The maximum number of entries of collections that are read or written, including the rows of indexes. */
   entriesMax: 10_000,
   /**
    * The maximum number of bytes read, and of bytes written: 16 MiB each. A state without collections is read
@@ -43,19 +39,18 @@ export type StoredForm =
   | {
       readonly kind: "collections";
       readonly names: readonly string[];
-      /** Absent if a release before 0.4.0 made the service. */
-      readonly rules?: LayoutRules;
+      readonly rules: LayoutRules;
     }
   | { readonly kind: "snapshot"; readonly snapshots: Snapshots<object> };
 
 /** Serializes and deserializes a state of plain data, as canonical JSON. */
 export const PLAIN_SNAPSHOTS: Snapshots<object> = Object.freeze<Snapshots<object>>({
-  snapshot: (state) => encodeState(state, true),
+  snapshot: encodeState,
   restore: (bytes) => decodeJson(bytes) as object,
 });
 
-function encodeState(state: unknown, dropsUndefined: boolean): Uint8Array {
-  if (typeof state === "object" && state !== null) return encodeData(state, ["state"], dropsUndefined);
+function encodeState(state: unknown): Uint8Array {
+  if (typeof state === "object" && state !== null) return encodeData(state, ["state"]);
   throw new PlainDataError("convert must return the new state, which is an object or a list, or nothing");
 }
 
@@ -64,22 +59,20 @@ export function convertSnapshot(
   bytes: Uint8Array,
   [from, to]: readonly [Snapshots<object>, Snapshots<object>],
   convert: Convert | undefined,
-  { undefinedMembers }: StateRules,
 ): Uint8Array {
   if (convert === undefined) return bytes;
   checkSize(bytes.length, "read");
   const state = from.restore(new Uint8Array(bytes));
   const returned = synchronous(convert(state as never, undefined as never), "convert");
   const next = returned === undefined ? state : (returned as object);
-  const converted = to === PLAIN_SNAPSHOTS ? encodeState(next, undefinedMembers) : to.snapshot(next);
+  const converted = to.snapshot(next);
   checkSize(converted.length, "write");
   return converted;
 }
 
 /** The declarations of a version's collections. */
 export function rulesIn(form: StoredForm): LayoutRules {
-  if (form.kind !== "collections") return new Map();
-  return form.rules ?? new Map(form.names.map((name) => [name, PLAIN_RULES]));
+  return form.kind === "collections" ? form.rules : new Map();
 }
 
 /** The change of collections from one version to the next. */
@@ -88,10 +81,6 @@ export interface CollectionsUpgrade {
   readonly from: LayoutRules;
   readonly to: LayoutRules;
   readonly convert: Convert | undefined;
-  /** The level of the epoch that the upgrade ends. */
-  readonly featureLevel: number | undefined;
-  /** The rules that the version names. */
-  readonly named?: RulesName | undefined;
   /** Whether this is the last step of a trial, which may refuse more than the real conversion does. */
   readonly endsTrial: boolean;
   /** Present after a preparation: the version for which the indexes and sums are built. */
@@ -105,18 +94,16 @@ export interface CollectionsUpgrade {
  */
 export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrade): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
-  const { from, to, convert, featureLevel = 1 } = upgrade;
-  const rules = setupRulesAt(featureLevel, upgrade.named);
+  const { from, to, convert } = upgrade;
   // The rules of `to` replace those of `from`. `convert` can see the order of the names, so that order must stay.
   const both = new Map([...[...from].map(([name, each]) => [name, withoutIndexes(each)] as const), ...to]);
-  const before = new CollectionsState<Named>(from, rules, { entries });
-  const after = new CollectionsState<Named>(both, rules, { entries, upgrade });
-  for (const each of [before, after]) each.setFeatureLevel(featureLevel);
+  const before = new CollectionsState<Named>(from, { entries });
+  const after = new CollectionsState<Named>(both, { entries, upgrade });
   after.upgrade((state) => {
     try {
       before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));
     } catch (error) {
-      if (!(rules.currentRules && indexBuilding.is(error))) throw error;
+      if (!indexBuilding.is(error)) throw error;
       throw withOriginal(new Error(error.message.replace("try again later", UNBUILT_ADVICE)), error);
     }
     const lost = [...from.keys()].find((name) => !to.has(name) && state[name]?.size !== 0);

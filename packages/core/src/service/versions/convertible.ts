@@ -1,11 +1,11 @@
 import { invariant, present } from "../../kernel/invariant.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
+import { refuseEarlierRules } from "../interface/rules-name.ts";
 import type { PagedState, Service } from "../interface/service.ts";
 import { withState } from "../interface/with-state.ts";
 import { BufferedWrites, bufferedMap } from "../storage/buffered-writes.ts";
 import type { CollectionMap } from "../storage/collection-map.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
-import { type StateRules, setupRulesAt } from "../storage/held-state.ts";
 import { joinPages, SnapshotPages } from "../storage/snapshot-pages.ts";
 import { convertCollections, convertSnapshot, PendingEntries, rulesIn } from "./conversion.ts";
 import { entryInspector } from "./entry-inspector.ts";
@@ -56,7 +56,6 @@ export const OWN_CONVERTERS: Converters = {
 /** A version in the line of an upgrade. */
 type Step = Succession & {
   readonly version: string;
-  readonly named: ServiceVersion["rules"];
   readonly endsTrial: boolean;
   readonly preparedFor: string | undefined;
   readonly converters: Converters;
@@ -74,7 +73,6 @@ export class Convertible {
   #converters = OWN_CONVERTERS;
   #writes: PendingEntries["writes"] = new Map();
   readonly #runningState: PagedState;
-  readonly #featureLevel: number | undefined;
   /**
    * The state after a conversion, serialized by a later version; null while the running version holds the
    * state.
@@ -82,8 +80,7 @@ export class Convertible {
   #converted: PagedState | null = null;
 
   /** Only with `isEditable` may {@link follow} add a version. */
-  constructor(service: Service, line: readonly ServiceVersion[], featureLevel?: number, isEditable = false) {
-    this.#featureLevel = featureLevel;
+  constructor(service: Service, line: readonly ServiceVersion[], isEditable = false) {
     this.#versions = line;
     this.#runningState = service.state;
     const holdsSnapshots = (isEditable || line.length > 1) && service.state.moveInto === undefined;
@@ -117,26 +114,22 @@ export class Convertible {
       0,
       this.#versions.findLastIndex((each) => each.version === version) + 1,
     );
+    for (const each of line) refuseEarlierRules(each);
     const steps = line.map((each) => ({
       ...present(each.succession, "versions that defineService made"),
       version: each.version,
-      named: each.rules,
       converters: this.#converters,
       endsTrial: supervise !== UNSUPERVISED && each.version === version,
       preparedFor: supervise === UNSUPERVISED ? version : undefined,
     }));
     invariant(steps.length > 1, "a conversion needs at least two versions");
     if (this.#runningState.moveInto !== undefined) {
-      const entries = supervise((read) =>
-        prepareCollections(mapOf(this.#runningState), steps, read, this.#featureLevel),
-      );
+      const entries = supervise((read) => prepareCollections(mapOf(this.#runningState), steps, read));
       this.#writes = entries.writes;
       return () => entries.commit();
     }
     const pages = pagesOf(this.#runningState);
-    const converted = heldSnapshot(
-      convertSnapshots(joinPages(pages), steps, setupRulesAt(this.#featureLevel), supervise),
-    );
+    const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps, supervise));
     // A trial load, which throws if the new version cannot read the converted state.
     line.at(-1)?.create().state.load(pagesOf(converted));
     return () => {
@@ -177,28 +170,18 @@ export class Convertible {
   }
 }
 
-function convertSnapshots(
-  first: Uint8Array,
-  steps: readonly Step[],
-  rules: StateRules,
-  supervise: Supervisor,
-): Uint8Array {
+function convertSnapshots(first: Uint8Array, steps: readonly Step[], supervise: Supervisor): Uint8Array {
   let bytes = first;
   for (const [index, { form, convert, converters }] of steps.entries()) {
     const from = steps[index - 1]?.form;
     const supervised: typeof convert = convert && ((...given) => supervise(() => convert(...given)));
     if (from?.kind === "snapshot" && form.kind === "snapshot")
-      bytes = converters.convertSnapshot(bytes, [from.snapshots, form.snapshots], supervised, rules);
+      bytes = converters.convertSnapshot(bytes, [from.snapshots, form.snapshots], supervised);
   }
   return bytes;
 }
 
-function prepareCollections(
-  saved: EntryMap,
-  steps: readonly Step[],
-  read: StoreRead,
-  featureLevel: number | undefined,
-): PendingEntries {
+function prepareCollections(saved: EntryMap, steps: readonly Step[], read: StoreRead): PendingEntries {
   const entries = new PendingEntries({
     get: (name) => read(() => saved.get(name), name),
     put: (name, value) => saved.put(name, value),
@@ -207,10 +190,7 @@ function prepareCollections(
     total: (from, to, withSums) => read(() => saved.total(from, to, withSums), from + to),
   });
   try {
-    for (const [
-      index,
-      { version, named, form, convert, endsTrial, preparedFor, converters },
-    ] of steps.entries()) {
+    for (const [index, { version, form, convert, endsTrial, preparedFor, converters }] of steps.entries()) {
       const from = steps[index - 1]?.form;
       if (from?.kind === "collections" && form.kind === "collections")
         converters.convertCollections(entries, {
@@ -218,8 +198,6 @@ function prepareCollections(
           from: rulesIn(from),
           to: rulesIn(form),
           convert,
-          featureLevel,
-          named,
           endsTrial,
           preparedFor,
         });

@@ -40,12 +40,11 @@ export function entryInspector(running: Side, next: Side): EntryInspector {
     const layout = after.layoutOf(name);
     const rules = next.rules.get(name);
     // The status names a failed entry already, and that entry must not block the version that repairs others.
-    if (rules === undefined || entry.failure !== undefined) return {};
+    if (rules === undefined || layout === undefined || entry.failure !== undefined) return {};
     try {
-      const json = layout === undefined ? entry.json : convertEntry(layout, rules, key, entry);
+      const json = convertEntry(layout, rules, key, entry);
       const data = storedData(json);
       checkValue(name, rules, key, data);
-      if (layout === undefined) return {};
       amountsOf(layout, rules, key, data);
       const keys = indexKeysOf(layout, rules, key, data);
       const listed = layout.indexes.filter(({ id }) => keys.has(id)).map((index) => index.name);

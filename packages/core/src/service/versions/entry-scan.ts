@@ -1,9 +1,5 @@
-import { decodeUtf8, isUtf8 } from "../../wire/utf8.ts";
-import { Catalog } from "../collections/catalog.ts";
 import { CollectionChanges } from "../collections/collection-changes.ts";
-import { type KeySet, keysOf } from "../collections/key-set.ts";
-import type { Layout } from "../collections/layout.ts";
-import { COLLECTION_LIMITS } from "../collections/limits.ts";
+import { keysOf, type OrderedKeys } from "../collections/ordered-keys.ts";
 import { firstOf } from "../collections/ranges.ts";
 import type { CollectionMap } from "../storage/collection-map.ts";
 import { type EntryMap, isOrderedName, ORDERED_MARK } from "../storage/entry-map.ts";
@@ -34,10 +30,7 @@ export class EntryScan {
     this.#collections = new Set(collections);
     this.#generation = map.generation;
     this.#total = collections.reduce((sum, name) => sum + keysIn(map, name).size, 0);
-    const isHashed = collections.every((name) => !layoutIn(map, name)?.isOrdered);
-    const isLarge =
-      isHashed && this.#total > COLLECTION_LIMITS.keyOrderEntriesMax && map.entries?.tree !== undefined;
-    this.#batches = isLarge ? this.#inPageOrder() : this.#inKeyOrder();
+    this.#batches = this.#inKeyOrder();
     map.onChange = this.#onChange;
   }
 
@@ -65,23 +58,20 @@ export class EntryScan {
     if (this.#map.onChange === this.#onChange) this.#map.onChange = undefined;
   }
 
-  /**
-   * The name of the entry to visit, which stays the same until `pass`. Undefined if a page had none, and null
-   * at the end.
-   */
-  next(): string | null | undefined {
+  /** The name of the entry to visit, which stays the same until `pass`; null at the end. */
+  next(): string | null {
     if (this.#waiting.size === 0) {
       const { done, value } = this.#batches.next();
       if (done === true) return null;
       this.#found += value.length;
       for (const name of value) this.#waiting.add(name);
     }
-    return this.#waiting.values().next().value;
+    return this.#waiting.values().next().value as string;
   }
 
-  /** The value in `entries` of an entry that {@link next} has named. The entry is in at most one of the trees. */
+  /** The value in `entries` of an entry that {@link next} has named. */
   read(entries: EntryMap, name: string): Uint8Array | undefined {
-    return entries.get(name) ?? entries.get(ORDERED_MARK + name);
+    return entries.get(ORDERED_MARK + name);
   }
 
   /** Notes that an entry fits. */
@@ -108,29 +98,10 @@ export class EntryScan {
       }
     }
   }
-
-  /** Neighbouring keys lie in different pages, so only this order reads each page once. */
-  *#inPageOrder(): Generator<string[]> {
-    const tree = this.#map.entries?.tree;
-    let position: Uint8Array | null = new Uint8Array(0);
-    while (tree !== undefined && position !== null) {
-      const { entries, next } = tree.scan(position);
-      position = next;
-      const names = entries.filter(({ key }) => isUtf8(key)).map(({ key }) => decodeUtf8(key));
-      yield names.filter((name) => this.#collections.has(collectionIn(name)));
-    }
-  }
 }
 
-function layoutIn(map: EntryMap, collection: string): Layout | undefined {
-  const catalog = new Catalog(new CollectionChanges(map), new Map());
-  catalog.load();
-  return catalog.layoutOf(collection);
-}
-
-function keysIn(map: EntryMap, collection: string): KeySet {
-  const layout = layoutIn(map, collection);
-  return keysOf(new CollectionChanges(map), collection, () => layout);
+function keysIn(map: EntryMap, collection: string): OrderedKeys {
+  return keysOf(new CollectionChanges(map), collection);
 }
 
 /** The collection in the name of an entry. The name of any other record gives no collection's name. */

@@ -7,6 +7,7 @@ import type { InPlace, ServiceVersion } from "./versions.ts";
 interface Succeeding {
   readonly name: string;
   readonly version?: string | number;
+  readonly rules?: unknown;
   readonly previous?: unknown;
   readonly fromPrevious?: unknown;
   readonly unversioned?: unknown;
@@ -23,7 +24,7 @@ export function inPlaceOf<Definition extends Succeeding>(
   const number = Number(version);
   const isLater = Number.isSafeInteger(number) && number > 1 && String(number) === String(version);
   if (previous !== undefined || !isLater) return undefined;
-  const converts = CONVERSIONS.some((member) => Reflect.get(definition, member) !== undefined);
+  const converts = CONVERSIONS.some((member) => isConversion(Reflect.get(definition, member), definition));
   return {
     follows: { name, version: String(number - 1) },
     converts,
@@ -37,6 +38,12 @@ export function inPlaceOf<Definition extends Succeeding>(
       );
     },
   };
+}
+
+/** A stored predecessor without `rules` may have `convertEach: {}`, and must not be taken for edited in place. */
+function isConversion(member: unknown, { rules }: Succeeding): boolean {
+  const isEmpty = typeof member === "object" && member !== null && Object.keys(member).length === 0;
+  return member !== undefined && !(isEmpty && rules === undefined);
 }
 
 /** A definition without the members that convert stored data. */

@@ -8,11 +8,13 @@ import type { CollectionRules, LayoutRules } from "../storage/collection-rules.t
 export function nextCollections(all: LayoutRules, versions: readonly string[]): NextVersion["collections"] {
   const collections = new Map<string, NextCollection>();
   for (const [name, rules] of all) {
-    const { table, indexes, conversions } = rules;
+    const { keyType, unique, sums, indexes, conversions } = rules;
     const added = versions.filter((version) => conversions.has(version)).map((version) => ({ version }));
-    if (table !== undefined && indexes.size + table.sums.length + added.length > 0)
+    if (indexes.size + sums.length + added.length > 0)
       collections.set(name, {
-        ...table,
+        keyType,
+        unique,
+        sums,
         indexes: [...indexes.keys()],
         derive: deriverOf(name, rules, added),
       });
@@ -26,7 +28,7 @@ function deriverOf(
   added: readonly DueConversion[],
 ): NextCollection["derive"] {
   const indexes = [...rules.indexes.keys()].map((index, id) => ({ name: index, id, isComplete: false }));
-  const layout = { name, indexes, sums: { fields: rules.table?.sums ?? [], isComplete: false } };
+  const layout = { name, indexes, sums: { fields: rules.sums, isComplete: false } };
   return (key, json, due) => {
     const conversions = [...due, ...added].map((each) => ({ ...each, generation: 1 }));
     try {

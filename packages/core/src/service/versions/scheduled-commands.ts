@@ -38,7 +38,7 @@ export function flawOfScheduled(
 }
 
 /**
- * Gives the commands that were scheduled below feature level 4 the version that is ending, so that the next
+ * Gives the commands that are stored without a version the version that is ending, so that the next
  * version converts them.
  */
 export function tagScheduled(pending: PendingCommands, running: ServiceVersion): void {

@@ -1,6 +1,6 @@
 import type { CallLimits } from "../interface/call-limits.ts";
+import { IN_PLACE_ADVICE } from "../interface/in-place-advice.ts";
 import type { Service, ServiceId } from "../interface/service.ts";
-import { IN_PLACE_ADVICE } from "../interface/service-rules.ts";
 import type { Contract } from "./contract.ts";
 import type { Convert, StoredForm } from "./conversion.ts";
 

@@ -149,7 +149,7 @@ test.each([
     const previous = numbers(shared);
     const next = numbers(shared, { version: 2, previous });
     const running = filled();
-    new Convertible(running, [previous, next], level).prepare("2")();
+    new Convertible(running, [previous, next]).prepare("2")();
     const upgraded = restart(running, next, production(), level === 5);
     if (moved === 3) expect(() => first(upgraded)).toThrow("is being built");
     expect(first(finish(upgraded))).toBe(found);

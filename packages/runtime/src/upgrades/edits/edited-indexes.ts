@@ -17,7 +17,6 @@ const PREDICATES: Readonly<Record<IndexChange["kind"], string>> = {
   added: "is new",
   removed: "is no longer declared",
   changed: "gives stored entries other keys than before",
-  ordered: 'was stored under rules before "0.7"',
   summed: "has other summed fields than before",
 };
 
@@ -49,7 +48,7 @@ export class EditedIndexes {
     const checkProgram = (): void => {
       background.checkProgram();
       if (this.#options.isDevelopment !== true) this.#check(background, refuses);
-      else if (!isPrepared || background.progress().some(({ failed, move }) => failed > 0 || move))
+      else if (!isPrepared || background.progress().some(({ failed }) => failed > 0))
         this.#rebuild(background);
     };
     // A state of collections has a constant number of pages, so it can be copied.

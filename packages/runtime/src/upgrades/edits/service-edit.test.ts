@@ -33,7 +33,7 @@ test("an edit of initial adds new fields at any depth, and neither resets stored
     added: [],
   });
   const stored = { kept: 9, inner: {}, list: [], set: 9 };
-  const data = new Convertible(plain(stored).create(), [before], 5, true);
+  const data = new Convertible(plain(stored).create(), [before], true);
   const state = (): unknown => decodeJson(joinPages(pagesOf(data.service.state)));
   const edit = new ServiceEdit(before, after, epoch);
 
@@ -58,7 +58,7 @@ test.each([
   (featureLevel, tags) => {
     const before = plain({});
     const after = plain({}, { version: 2, previous: before });
-    const data = new Convertible(before.create(), [before], featureLevel, true);
+    const data = new Convertible(before.create(), [before], true);
     const edit = new ServiceEdit(before, after, {
       ...epoch,
       parameters: { ...epoch.parameters, featureLevel },

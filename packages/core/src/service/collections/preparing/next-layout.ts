@@ -5,11 +5,11 @@ import { builtIndexes, columnsOf, type Layout, type NextLayout } from "../layout
 import type { Table } from "../table.ts";
 import { describeKeyType } from "../typed-keys.ts";
 
-/** A collection that is not yet ordered, or has failed entries, is left to the steps after the switch. */
+/** A collection that has failed entries is left to the steps after the switch. */
 export function beginPreparation(catalog: Catalog, collections: NextVersion["collections"]): void {
   for (const layout of catalog.layouts) {
     const declared = collections.get(layout.name);
-    if (declared === undefined || !layout.isOrdered || layout.move || layout.failed > 0) continue;
+    if (declared === undefined || layout.failed > 0) continue;
     if (describeKeyType(declared.keyType) !== (layout.keyType ?? describeKeyType())) continue;
     layout.next = nextLayoutOf(catalog, layout, declared);
     catalog.saveFitted(layout);
