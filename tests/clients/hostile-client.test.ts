@@ -47,14 +47,14 @@ test("a key that the genesis does not list is refused with that reason", async (
   const attempt = openClient({ cluster: cluster.local.description, connectMillis: 2_000 });
   await expect(attempt).rejects.toThrow(/its key is not in the genesis/);
   raw = await RawClient.open(cluster, 0);
-  raw.send({ type: "hello", cluster: cluster.local.description.cluster, client: otherName });
+  raw.sayHello(cluster, otherName, otherKey);
   await until("the refusal", () => refusals(raw!).includes(RefusalCode.NotAdmitted) && raw!.ended);
   expect(await cluster.refusals("-")).toMatchObject({ "client-not-admitted": expect.any(Number) });
 });
 
 test("a request that another key signed is refused, and does not execute", async () => {
-  const { name } = keyOf(seed);
-  raw = await RawClient.greet(cluster, 0, name);
+  const { name, key } = keyOf(seed);
+  raw = await RawClient.greet(cluster, 0, name, key);
   const fields = { client: name, timestamp: Date.now() * 64, operations: [put("forged")] };
   raw.send({ type: "submit", request: requestOf(cluster, otherKey, fields) });
   await until("the refusal", () => refusals(raw!).includes(RefusalCode.BadSignature));
@@ -62,7 +62,7 @@ test("a request that another key signed is refused, and does not execute", async
 });
 
 test("a message in another client's name ends the connection", async () => {
-  raw = await RawClient.greet(cluster, 0, keyOf(seed).name);
+  raw = await RawClient.greet(cluster, 0, keyOf(seed).name, keyOf(seed).key);
   const fields = { client: otherName, timestamp: 1, operations: [put("impostor")] };
   raw.send({ type: "submit", request: requestOf(cluster, otherKey, fields) });
   await until("the end", () => raw!.ended);
@@ -72,11 +72,7 @@ test("a message in another client's name ends the connection", async () => {
 test("a stranger who knows a client's session is refused", async () => {
   const { reply } = await honest.put("shown", "in a receipt");
   raw = await RawClient.open(cluster, 0);
-  raw.send({
-    type: "hello",
-    cluster: cluster.local.description.cluster,
-    client: reply.client + reply.request?.session,
-  });
+  raw.sayHello(cluster, reply.client + reply.request?.session, otherKey);
   await until("an answer", () => raw!.received.length > 0);
   expect(refusals(raw)).toEqual([RefusalCode.BadSignature]);
 });
@@ -114,7 +110,7 @@ test("the client library refuses a command of 10 MB before it sends anything", a
 });
 
 test("10 MB over a client's connection are refused at their length", async () => {
-  raw = await RawClient.greet(cluster, 1, keyOf(seed).name);
+  raw = await RawClient.greet(cluster, 1, keyOf(seed).name, keyOf(seed).key);
   const frame = Buffer.alloc(4 + TEN_MEGABYTES);
   frame.writeUInt32LE(TEN_MEGABYTES);
   raw.write(frame);
@@ -126,7 +122,7 @@ test("bytes that are no TLS, no hello or no message end their connection and are
   raw = await RawClient.open(cluster, 2);
   raw.write(Buffer.concat([Buffer.of(40, 0, 0, 0), nonsense(40)]));
   await until("the end", () => raw!.ended);
-  raw = await RawClient.greet(cluster, 2, keyOf(seed).name);
+  raw = await RawClient.greet(cluster, 2, keyOf(seed).name, keyOf(seed).key);
   raw.write(Buffer.concat([Buffer.of(40, 0, 0, 0), nonsense(40)]));
   await until("the end", () => raw!.ended);
   expect(await cluster.refusals("-")).toMatchObject({ "client-hello": 1, "client-malformed": 1 });

@@ -3,7 +3,6 @@ export type Sender =
   | "anybody"
   | "a named client, with the key's signature"
   | "a named client"
-  | "a client that has proved its key, or has sent a new signed request"
   | "the holder of the token, if the gateway has one"
   | "the holder of the port's secret"
   | "a member"
@@ -29,7 +28,7 @@ export interface Table {
 
 export const TOKEN_HOLDER: Sender = "the holder of the token, if the gateway has one";
 const SAME = "the same connection";
-const CALLER = "connections that have proved the key, or have sent that signed request";
+const CALLER = "connections that have proved the key";
 const KINDS = {
   within: /const \w*Kind = \{.*?\} as const|const \w+_KIND = \d+/gs,
   pattern: /(\w+)(?::|_KIND =) \d+/g,
@@ -45,17 +44,15 @@ const CLIENT_FRAMES: Table = {
   ],
   ...KINDS,
   rows: [
-    ["Hello", "anybody", `${SAME}; refused for a session of a library that signs`],
+    ["Hello", "anybody", `${SAME}, with a refusal; the message only opens a relay`],
     ["SignedHello", "a named client, with the key's signature", SAME],
     ["Submit", "a named client, with the key's signature", CALLER],
-    // A read that runs queries also needs a signed hello.
     ["Assign Read", "a named client, with the key's signature", SAME],
-    // Any other named client is only told to send its requests whole.
-    ["Inquire", "a client that has proved its key, or has sent a new signed request", CALLER],
+    ["Inquire", "a named client", CALLER],
     ["Cancel", "a named client", "nobody; it ends only a read of the same connection"],
     ["Heartbeat", "anybody", SAME],
     ["Proven Plain", "the server", CALLER],
-    ["Refusal Notice", "the server", "the connection that caused it, and those that may inquire"],
+    ["Refusal Notice", "the server", "the connection that caused it, and those that have proved the key"],
     ["Welcome Answer", "the server", "the connection that asked"],
     ["EPOCH_NOTICE", "the server", "every connection"],
     ["Challenge", "the server", "a relay's page, which answers it; no replica takes it"],
@@ -112,20 +109,12 @@ export const TLS_PROTOCOLS: Table = {
   sources: ["node/src", "runtime/src", "operator/src", "gateway/src", "client/src"],
   pattern: /"(destiny[-a-z]*\/\d+)"/g,
   rows: [
-    [
-      "destiny-client/1 destiny-client/2 destiny-client/3 destiny-client/4 destiny-client/5 destiny-client/6 destiny-client/7",
-      "anybody",
-      "see the client's frames",
-    ],
+    ["destiny-client/7", "anybody", "see the client's frames"],
     ["destiny-epochs/1 destiny-probe/1", "anybody", SAME],
     ["destiny-export/1", "an administrator", "the connection for which the request is signed"],
     ["destiny-transfer/1", "a named client, with the key's signature", SAME],
     ["destiny-backfill/1", "a member", "the connection for which the request is signed"],
-    [
-      "destiny/1 destiny/2 destiny/3 destiny/4",
-      "a member or a guest",
-      `${SAME}, for the hello, heartbeats and flow control`,
-    ],
+    ["destiny/4", "a member or a guest", `${SAME}, for the hello, heartbeats and flow control`],
   ],
 };
 

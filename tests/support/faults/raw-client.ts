@@ -1,6 +1,6 @@
 import { connect, type TLSSocket } from "node:tls";
 import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
-import { CLIENT_PROTOCOL, SIGNING_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { hellosOf } from "@destiny/client/links/hellos";
 import { bindingOf, fingerprintOf } from "@destiny/client/links/open-tls";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
@@ -36,37 +36,35 @@ export class RawClient {
     socket.on("error", () => undefined);
   }
 
-  static async open(
-    cluster: TestCluster,
-    replica: ReplicaId,
-    protocol: string = CLIENT_PROTOCOL,
-  ): Promise<RawClient> {
+  static async open(cluster: TestCluster, replica: ReplicaId): Promise<RawClient> {
     const address = cluster.local.description.replicas[replica];
     if (address === undefined) throw new Error(`there is no replica ${replica}`);
     const socket = connect({
       host: address.clientHost,
       port: address.clientPort,
-      ALPNProtocols: [protocol],
+      ALPNProtocols: [CLIENT_PROTOCOL],
       rejectUnauthorized: false,
     });
     await new Promise((resolve, reject) => socket.once("secureConnect", resolve).once("error", reject));
     return new RawClient(socket);
   }
 
-  /** The same, past its hello in this client's name. With a key, the hello is signed. */
+  /** The same, past its signed hello in this client's name. */
   static async greet(
     cluster: TestCluster,
     replica: ReplicaId,
     client: Digest,
-    key?: Ed25519Key,
+    key: Ed25519Key,
   ): Promise<RawClient> {
-    const raw = await RawClient.open(cluster, replica, key && SIGNING_PROTOCOL);
-    const { cluster: name } = cluster.local.description;
-    const channel = { fingerprint: fingerprintOf(raw.#socket) ?? "", binding: bindingOf(raw.#socket) };
-    if (key === undefined) raw.send({ type: "hello", cluster: name, client });
-    else raw.write(encodeFrame(hellosOf(name, client, key).signHello(channel)));
+    const raw = await RawClient.open(cluster, replica);
+    raw.sayHello(cluster, client, key);
     await until("a welcome", () => raw.received.some(({ type }) => type === "welcome"));
     return raw;
+  }
+
+  sayHello({ local }: TestCluster, client: Digest, key: Ed25519Key): void {
+    const channel = { fingerprint: fingerprintOf(this.#socket) ?? "", binding: bindingOf(this.#socket) };
+    this.write(encodeFrame(hellosOf(local.description.cluster, client, key).signHello(channel)));
   }
 
   get ended(): boolean {

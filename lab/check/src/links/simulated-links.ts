@@ -1,7 +1,6 @@
 import type { Link, LinkSource } from "@destiny/client/links/link-pool";
 import type { LinkEvents, LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { present } from "@destiny/core/kernel/invariant";
 import { type ClientRead, staysOpen } from "@destiny/core/replica/base/read-source";
 import type { Replica } from "@destiny/core/replica/replica";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
@@ -171,7 +170,7 @@ export class SimulatedLinks implements LinkSource {
   async #sayHello(link: OpenLink, peer: Replica): Promise<void> {
     const servers = this.#servers;
     const { replica, user } = link;
-    const hello = await present(user.signHello, "a client that signs its hellos")(CHANNEL);
+    const hello = await user.signHello(CHANNEL);
     const verdict = await this.judge?.(replica, decodeSignedHello(hello));
     if (!this.#links.has(link) || link.peer) return;
     if (!servers.serves(replica) || servers.replica(replica) !== peer) return this.#updateLater(link);

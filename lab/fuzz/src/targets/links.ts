@@ -73,7 +73,7 @@ export const PARSERS: Parsers = {
     ({ binding, signedHello }) => hellos.encodeChallenge(binding, signedHello),
     [{ binding: DIGEST, signedHello: bytes(4) }],
   ),
-  notice: lenient(decodeNotice, (value) => encodeNotice(value, true), [
+  notice: lenient(decodeNotice, (value) => encodeNotice(value), [
     encodeNotice(notice),
     { ...notice, queue, moveTo: 2, lacks: [DIGEST], passed: [DIGEST], uploadWait: 3_000 },
   ]),

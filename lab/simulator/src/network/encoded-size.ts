@@ -28,5 +28,5 @@ function encode({ from, to }: Way, content: object, n: number): Uint8Array {
   if (from >= n) return encodeClientMessage(content as ClientMessage);
   if (to < n) return encodeFrame(0, content as Message);
   const message = content as ForClient;
-  return message.type === "notice" ? encodeNotice(message.notice, true) : encodeReplicaMessage(message);
+  return message.type === "notice" ? encodeNotice(message.notice) : encodeReplicaMessage(message);
 }

@@ -3,12 +3,20 @@ import { createServer, type Server, type TLSSocket } from "node:tls";
 import type { ReplicaAddress } from "@destiny/client/cluster-description";
 import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { isHeartbeat } from "@destiny/core/wire/clients/client-link";
 import {
   type ClientMessage,
   decodeClientMessage,
   encodeReplicaMessage,
   type ReplicaMessage,
 } from "@destiny/core/wire/clients/client-protocol";
+import {
+  decodeReadMessage,
+  encodeReadReply,
+  isReadMessage,
+  ReadRefusal,
+} from "@destiny/core/wire/clients/client-reads";
+import { decodeSignedHello, isSignedHello } from "@destiny/core/wire/clients/signed-hello";
 import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
@@ -18,7 +26,19 @@ export type Script = (message: ClientMessage, send: (reply: ReplicaMessage | Uin
 
 const FRAME_BYTES_MAX = 1 << 22;
 
-/** The port that clients connect to, over real TLS on loopback, with a script behind it. */
+/** A script gets a hello without its signature. */
+function decodeMessage(frame: Uint8Array): ClientMessage {
+  if (!isSignedHello(frame)) return decodeClientMessage(frame, digestOf);
+  const { cluster, client } = decodeSignedHello(frame);
+  return { type: "hello", cluster, client };
+}
+
+function refusalOfRead(frame: Uint8Array): Uint8Array {
+  const { client, id } = decodeReadMessage(frame);
+  return encodeFrame(encodeReadReply({ client, id, outcome: ReadRefusal.Unsupported }));
+}
+
+/** The port that clients connect to, over real TLS on loopback, with a script behind it. It refuses certified reads. */
 export class FakeReplica {
   readonly id: ReplicaId;
   readonly address: ReplicaAddress;
@@ -78,7 +98,9 @@ export class FakeReplica {
       }
     };
     const parser = new FrameParser(FRAME_BYTES_MAX, (frame) => {
-      const message = decodeClientMessage(Uint8Array.from(frame), digestOf);
+      if (isHeartbeat(frame)) return send(encodeFrame(frame));
+      if (isReadMessage(frame)) return send(refusalOfRead(frame));
+      const message = decodeMessage(Uint8Array.from(frame));
       this.received.push(message);
       this.script(message, send);
     });

@@ -8,7 +8,7 @@ import { IDENTITY, REPORT } from "./scripted-epochs.ts";
 /** The cluster that numbered clients name in their hellos. */
 export const CLUSTER: string = "c".repeat(32);
 
-/** Lets a port for clients offer all its protocols. */
+/** The epochs of a port whose cluster has never changed. */
 export const FIRST_EPOCH: ClientPortOptions["epochs"] = {
   identity: IDENTITY,
   handovers: () => [],

@@ -45,12 +45,13 @@ export class ScriptedMachine {
   ): Promise<void> {
     await this.stop();
     const { port, options } = this.#listening;
-    const onSubmit = (request: Request): void => {
+    const onSubmit = (request: Request): boolean => {
       this.requests.push(request);
       const reply = answer(request);
       if (reply !== undefined) this.#server?.send(request.client, reply);
+      return true;
     };
-    this.#server = await ClientServer.open(
+    this.#server = new ClientServer(
       {
         ...options,
         replica,

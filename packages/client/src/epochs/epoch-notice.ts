@@ -2,8 +2,6 @@ import { Reader } from "@destiny/core/wire/reader";
 import { PROTOCOL_VERSION } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 
-/** The ALPN name of the version of the client protocol in which replicas send an {@link EpochNotice}. */
-export const FOLLOWING_PROTOCOL = "destiny-client/4";
 /**
  * The byte that identifies an epoch notice. The value differs from all frame kinds in `client-protocol.ts`,
  * `client-link.ts`, `client-reads.ts` and `relayed.ts` of `core/wire`.

@@ -8,12 +8,12 @@ export class HandoverError extends Error {
   override readonly name = "HandoverError";
 }
 
-/** The machine runs a version of Destiny that has no epochs. */
+/** The machine does not know the protocol that a connection has offered. */
 export class OldEngineError extends Error {
   override readonly name = "OldEngineError";
 
   constructor() {
-    super("it runs a version of Destiny that cannot change epochs");
+    super("it runs a version of Destiny before 0.9.0, or the address is not its port for these connections");
   }
 }
 

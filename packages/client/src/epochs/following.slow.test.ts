@@ -5,6 +5,7 @@ import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { readStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import {
   asReleased,
   describeEpoch,
@@ -206,12 +207,10 @@ test("a page with countless empty handovers is refused", async () => {
   await expect(page).rejects.toThrow("no list of epochs");
 });
 
-test("an engine without epochs is recognised, and counts no fault", async () => {
-  const machine = closed(await ScriptedMachine.listen({ epochs: undefined }));
-  await machine.serve(0);
+test("a machine that does not know the protocol of epochs is recognised", async () => {
+  const { clientHost: host, clientPort: port } = closed(await FakeReplica.listen(0)).address;
   const options = { after: 0, signal: AbortSignal.timeout(10_000) };
-  await expect(fetchEpochPage(targetOf(machine), options)).rejects.toThrow(OldEngineError);
-  expect(machine.faults).toEqual([]);
+  await expect(fetchEpochPage({ host, port }, options)).rejects.toThrow(OldEngineError);
 });
 
 test("a connection that asks nothing, asks wrongly, or keeps its page beyond the budget is closed", async () => {

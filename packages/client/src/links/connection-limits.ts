@@ -4,7 +4,7 @@ import { type Refusal, RefusalCode } from "@destiny/core/wire/clients/reply";
 import { describeUserRefusal, userRefusalIn } from "@destiny/core/wire/clients/user-refusal";
 import { describeRefusal, UNLISTED_REASON } from "../client-errors.ts";
 
-/** Maximum number of clients that share one connection. Every released replica accepts this many. */
+/** Maximum number of clients that share one connection. */
 export const CLIENTS_PER_CONNECTION_MAX = 256;
 
 /** The limits at which a replica refuses a hello, with their numbers on the wire. */
@@ -18,8 +18,7 @@ export type ConnectionLimit = (typeof ConnectionLimit)[keyof typeof ConnectionLi
 
 /**
  * The refusal of a hello at a limit. A hello has no timestamp and no coordinator, so these two fields carry
- * the value and the number of the limit. Clients before version 0.3.0 ignore both fields and read the refusal
- * as `Busy`.
+ * the value and the number of the limit.
  */
 export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: number): Refusal {
   return { type: "refusal", client, code: RefusalCode.Busy, timestamp: value, coordinator: limit };
@@ -28,7 +27,7 @@ export function refusalAtLimit(client: Digest, limit: ConnectionLimit, value: nu
 /** Stands in the place of the coordinator in the refusal of a hello that lacks a valid signature. */
 const UNSIGNED = 1;
 
-/** The refusal of a hello that lacks a valid signature. Libraries up to 0.5.0 read only its code. */
+/** The refusal of a hello that lacks a valid signature. */
 export function refusalAsUnsigned(client: Digest, code: RefusalCode): Refusal {
   return { type: "refusal", client, code, timestamp: 0, coordinator: UNSIGNED };
 }
@@ -56,7 +55,7 @@ function describeRefusedHello(refusal: Refusal): string {
   const ofUser = userRefusalIn(refusal);
   if (ofUser !== undefined) return describeUserRefusal(ofUser);
   if (code !== RefusalCode.Busy && limit === UNSIGNED)
-    return "the replica demands a hello that is signed for this connection: use a library and a gateway above version 0.5.0";
+    return "the replica demands a hello that is signed for this connection";
   if (code === RefusalCode.NotAdmitted) return UNLISTED_REASON;
   if (code !== RefusalCode.Busy) return describeRefusal(code);
   switch (limit) {

@@ -10,8 +10,7 @@ import {
   QUESTION_BYTES,
   readEpochPage,
 } from "../epochs/epoch-page.ts";
-import { OldEngineError, OtherCertificateError } from "../epochs/errors.ts";
-import { CLIENT_PROTOCOL } from "./client-protocols.ts";
+import { OtherCertificateError } from "../epochs/errors.ts";
 import type { Target } from "./open-socket.ts";
 import { clientContext, fingerprintOf, openTls, type TlsAttempt } from "./open-tls.ts";
 
@@ -28,14 +27,13 @@ export interface FetchEpochsOptions extends TlsAttempt {
 
 /**
  * Asks the machine at a client port for the cluster's identity, one page of the handovers after an epoch, and
- * its report. `extendFrom` fetches and verifies all pages. Rejects with {@link OldEngineError},
+ * its report. `extendFrom` fetches and verifies all pages. Rejects with `OldEngineError`,
  * {@link OtherCertificateError}, `DecodeError`, an error of the network, or the signal's reason.
  */
 export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
   const tls = {
     secureContext: clientContext(),
-    // A version of Destiny without epochs selects the second protocol, and is recognised by that choice.
-    ALPNProtocols: [EPOCH_PROTOCOL, CLIENT_PROTOCOL],
+    ALPNProtocols: [EPOCH_PROTOCOL],
     rejectUnauthorized: false,
     ...(isIP(address.host) === 0 && { servername: address.host }),
   };
@@ -54,7 +52,6 @@ function requestPage(socket: TLSSocket, { after, fingerprint, signal }: FetchEpo
     socket.on("error", reject);
     socket.once("close", () => reject(new Error("the machine closed the connection without an answer")));
     if (fingerprint !== undefined && fingerprintOf(socket) !== fingerprint) throw new OtherCertificateError();
-    if (socket.alpnProtocol !== EPOCH_PROTOCOL) throw new OldEngineError();
     const parser = new FrameParser(PAGE_BYTES_MAX, (frame) => resolve(new TextDecoder().decode(frame)));
     socket.on("data", (chunk: Buffer) => {
       if (!parser.push(chunk)) reject(new DecodeError("the answer is no list of epochs"));

@@ -2,7 +2,7 @@ import { HEARTBEAT } from "@destiny/core/wire/clients/client-link";
 import type { RequestWriter } from "./request-writer.ts";
 
 const TICK_MILLIS = 2000;
-/** A connection that sends nothing else sends a heartbeat so often. Replicas up to 0.7.0 close it after 30 s. */
+/** A connection that sends nothing else sends a heartbeat so often. Replicas close a silent one after a minute. */
 const IDLE_MILLIS_MAX = 20_000;
 const IDLE_TICKS_MAX = 10;
 /** If nothing arrives after a message, a heartbeat follows at the one tick, and the connection fails at the other. */

@@ -27,9 +27,9 @@ export interface LinkEvents {
 /** A client that uses a link: a TLS connection, a relay at a gateway, or a link within one process. */
 export interface LinkUser {
   readonly client: Digest;
-  /** The client's unsigned hello, which opens a relay, and which replicas up to 0.5.0 get. */
+  /** The client's unsigned hello, which opens a relay. */
   readonly hello: Uint8Array;
   /** Gives the signed hello for one connection. A relay or an external key gives a promise, which may reject. */
-  readonly signHello?: ((channel: Channel) => MaybePromise<Uint8Array>) | undefined;
+  readonly signHello: (channel: Channel) => MaybePromise<Uint8Array>;
   readonly events: LinkEvents;
 }

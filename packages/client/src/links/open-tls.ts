@@ -8,6 +8,7 @@ import {
 } from "node:tls";
 import { DIGEST_BYTES, type Digest } from "@destiny/core/kernel/ids";
 import { toDigest } from "@destiny/core/wire/reader";
+import { OldEngineError } from "../epochs/errors.ts";
 import { type OpenSocket, openSocket, type Target } from "./open-socket.ts";
 
 /** Callbacks for the outcome of a connection attempt. Exactly one of them is called. */
@@ -33,10 +34,8 @@ let sharedContext: SecureContext | undefined;
  * context contains nothing that is specific to a cluster.
  */
 export function clientContext(): SecureContext {
-  // With OpenSSL 3.0, X25519 can triple the cost of a handshake. Later versions keep their post-quantum groups.
-  const curves = process.versions.openssl.startsWith("3.0.") && { ecdhCurve: "prime256v1:X25519" };
   // Certificates are pinned. Without `ca`, Node would parse all its root certificates.
-  sharedContext ??= createSecureContext({ ca: [], minVersion: "TLSv1.3", maxVersion: "TLSv1.3", ...curves });
+  sharedContext ??= createSecureContext({ ca: [], minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
   return sharedContext;
 }
 
@@ -78,8 +77,8 @@ function startTlsHandshake(
   const tls = connect({ ...options, socket });
   let reason: Error | undefined;
   const abort = (): void => void tls.destroy(signal.reason);
-  const onError = (error: Error): void => {
-    reason ??= error;
+  const onError = (error: NodeJS.ErrnoException): void => {
+    reason ??= error.code === "ERR_SSL_TLSV1_ALERT_NO_APPLICATION_PROTOCOL" ? new OldEngineError() : error;
   };
   const onClose = (): void => {
     signal.removeEventListener("abort", abort);

@@ -6,20 +6,13 @@ import {
   REPLY_BYTES_MAX,
   type ReplicaMessage,
 } from "@destiny/core/wire/clients/client-protocol";
-import {
-  decodeReadMessage,
-  decodeReadReply,
-  isReadMessage,
-  ReadRefusal,
-  type ReadReply,
-} from "@destiny/core/wire/clients/client-reads";
+import { decodeReadReply } from "@destiny/core/wire/clients/client-reads";
 import { type Refusal, RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { userRefusalIn } from "@destiny/core/wire/clients/user-refusal";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
-import { DecodeError, unlessMalformed } from "@destiny/core/wire/reader";
+import { DecodeError } from "@destiny/core/wire/reader";
 import { decodeEpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
-import { NOTICE_PROTOCOLS, READ_PROTOCOLS, SIGNING_PROTOCOLS } from "./client-protocols.ts";
 import { CLIENTS_PER_CONNECTION_MAX, RefusedHelloError } from "./connection-limits.ts";
 import { Dialer, REDIAL_MILLIS } from "./dialer.ts";
 import { Heartbeat } from "./heartbeat.ts";
@@ -59,9 +52,8 @@ export class ReplicaLink {
   /** The timer for repeating the refused hellos. */
   #timer: NodeJS.Timeout | undefined;
   #heartbeat: Heartbeat | undefined;
-  #takesReads = false;
-  /** What hellos are signed for; undefined if the replica knows no signed hellos. */
-  #binding: Digest | undefined;
+  /** What hellos are signed for on the present connection. */
+  #binding: Digest = "";
   /**
    * Whether the replica is still in an earlier epoch than this link. The replica's messages are ignored while
    * this holds.
@@ -129,32 +121,15 @@ export class ReplicaLink {
    */
   send(client: Digest, message: Uint8Array): void {
     if (!this.isUp(client)) return;
-    if (!this.#takesReads && isReadMessage(message)) return this.#refuseRead(message);
     this.#heartbeat?.onSent();
     this.#writer?.offer(message);
-  }
-
-  /**
-   * Refuses a certified read locally, because the replica runs an earlier version and would close the
-   * connection on receiving the read.
-   */
-  #refuseRead(frame: Uint8Array): void {
-    const message = unlessMalformed(() => decodeReadMessage(frame));
-    if (message?.type !== "read") return;
-    const { client, id } = message;
-    queueMicrotask(() => this.#onRead({ client, id, outcome: ReadRefusal.Unsupported }));
-  }
-
-  #onRead(reply: ReadReply): void {
-    this.#users.get(reply.client)?.user.events.read?.(this.#options.address.id, reply);
   }
 
   #sendHello(attachment: Attachment): void {
     const { user } = attachment;
     const { fingerprint } = this.#options.address;
-    const binding = this.#binding;
     const writer = this.#writer;
-    const hello = (binding !== undefined && user.signHello?.({ fingerprint, binding })) || user.hello;
+    const hello = user.signHello({ fingerprint, binding: this.#binding });
     if (!(hello instanceof Promise)) return this.#writeHello(attachment, hello);
     // A page may never answer, so its connection frees its places among the handshakes of both ends.
     this.#dialer.endHandshake();
@@ -191,10 +166,8 @@ export class ReplicaLink {
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
     });
     this.#writer = new RequestWriter(socket);
-    this.#binding = SIGNING_PROTOCOLS.includes(socket.alpnProtocol || "") ? bindingOf(socket) : undefined;
-    this.#takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
-    if (NOTICE_PROTOCOLS.includes(socket.alpnProtocol))
-      this.#heartbeat = new Heartbeat(this.#writer, fail, this.#options.heartbeatMillis);
+    this.#binding = bindingOf(socket);
+    this.#heartbeat = new Heartbeat(this.#writer, fail, this.#options.heartbeatMillis);
     for (const attachment of this.#users.values()) this.#sendHello(attachment);
   }
 
@@ -205,7 +178,7 @@ export class ReplicaLink {
     if (notice?.lacks?.length || notice?.passed?.length) this.#writer?.allowRepeats();
     if (notice !== null) return this.#users.get(notice.client)?.user.events.notice(address.id, notice);
     const read = decodeReadReply(frame);
-    if (read !== null) return this.#onRead(read);
+    if (read !== null) return this.#users.get(read.client)?.user.events.read?.(address.id, read);
     const message = decodeReplicaMessage(frame);
     if (message.type === "welcome") return this.#onWelcome(message);
     this.#onReply(message, fail);

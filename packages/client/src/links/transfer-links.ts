@@ -13,7 +13,6 @@ import {
 } from "../attachments/transfer-messages.ts";
 import type { ReplicaAddress } from "../cluster-description.ts";
 import { OtherCertificateError } from "../epochs/errors.ts";
-import { CLIENT_PROTOCOL } from "./client-protocols.ts";
 import type { OpenSocket } from "./open-socket.ts";
 import { clientContext, fingerprintOf, openTls } from "./open-tls.ts";
 
@@ -74,7 +73,7 @@ class TransferLink {
     signal.addEventListener("abort", onEnded);
     const tls = {
       secureContext: clientContext(),
-      ALPNProtocols: [TRANSFER_PROTOCOL, CLIENT_PROTOCOL],
+      ALPNProtocols: [TRANSFER_PROTOCOL],
       rejectUnauthorized: false,
       ...(isIP(host) === 0 && { servername: host }),
     };
@@ -112,8 +111,6 @@ class TransferLink {
     socket.once("close", () => this.end(new Error("it closed the connection")));
     if (this.#lifetime.signal.aborted) return void socket.destroy();
     if (fingerprintOf(socket) !== fingerprint) return this.end(new OtherCertificateError());
-    if (socket.alpnProtocol !== TRANSFER_PROTOCOL)
-      return this.end(new Error("its version has no attachments"));
     const parser = new FrameParser(TRANSFER_FRAME_BYTES_MAX, (frame) => {
       const { number, message } = splitTransferFrame(frame);
       if (this.#pending.has(number)) this.#awaitAnswer();

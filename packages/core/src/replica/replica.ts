@@ -211,7 +211,7 @@ export class Replica {
   /** Handles a client's request for another coordinator, whose signature the driver has checked. */
   reassign(request: AssignRequest): void {
     if (request.valid === true && this.#state.executor.wants(request)) {
-      for (const part of [this.#balancer, this.#handler, this.#handler.late]) part?.onLeaving(request);
+      for (const part of [this.#balancer, this.#handler]) part?.onLeaving(request);
       this.#orderer.routing.reassign(request);
     }
     this.#pump.run();

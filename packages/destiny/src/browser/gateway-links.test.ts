@@ -191,7 +191,7 @@ test("a page asks for reports, and gets only those of the gateway through which 
   const queue = { wait: 0, batchBytes: 0, isProgressing: false };
   const notice = { client, latest: 0, assigns: true, crowded: false };
   first.say(0, "cut");
-  first.send(0, encodeNotice({ ...notice, queue }, true));
+  first.send(0, encodeNotice({ ...notice, queue }));
   await eventually(() => expect(second.streams).toHaveLength(1));
   second.send(0, encodeNotice(notice));
   second.say(0, { type: "welcome", replica: 0, coordinator: 0 });
@@ -200,7 +200,7 @@ test("a page asks for reports, and gets only those of the gateway through which 
   first.say(0, { type: "welcome", replica: 0, coordinator: 0 });
   second.say(0, "cut");
   await eventually(() => expect(events.notice).toHaveBeenLastCalledWith(0, { ...notice, queue }));
-  first.send(0, encodeNotice({ ...notice, queue, uploadWait: 0 }, true));
+  first.send(0, encodeNotice({ ...notice, queue, uploadWait: 0 }));
   await eventually(() => expect(events.notice.mock.lastCall?.[1].uploadWait).toBe(0));
   link.close();
 });

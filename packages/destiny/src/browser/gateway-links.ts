@@ -146,7 +146,7 @@ export class GatewayLinks {
     const fingerprint = this.epochs?.cluster.replicas[replica]?.fingerprint;
     if (fingerprint === undefined) return;
     try {
-      const signedHello = await dialled.get(replica)?.signHello?.({ fingerprint, binding });
+      const signedHello = await dialled.get(replica)?.signHello({ fingerprint, binding });
       if (signedHello !== undefined) relay?.send(replica, encodeChallenge(binding, signedHello));
     } catch (error) {
       if (gateway.relay === relay) this.#ended(gateway, error as Error);

@@ -90,9 +90,7 @@ test("a page frees a link by hanging up, but not at any rate", () => {
 test("a page gets reports of the queue", () => {
   const { owner, events } = scene();
   events.notice(0, notice);
-  expect(owner.write).toHaveBeenLastCalledWith(
-    encodeRelayed({ replica: 0, message: encodeNotice(notice, true) }),
-  );
+  expect(owner.write).toHaveBeenLastCalledWith(encodeRelayed({ replica: 0, message: encodeNotice(notice) }));
 });
 
 test("a page that does not ask for reports gets no link, and is told the oldest accepted version", () => {

@@ -139,7 +139,7 @@ export class RelayLinks {
           this.#challenges.delete(replica);
           pass(encodeBroken(message));
         },
-        notice: (_, notice) => pass(encodeNotice(notice, true)),
+        notice: (_, notice) => pass(encodeNotice(notice)),
         message: (_, reply) => pass(encodeReplicaMessage(reply)),
         read: (_, reply) => pass(encodeReadReply(reply)),
       },

@@ -29,7 +29,7 @@ export { FILES };
 export interface ReplicaConfiguration
   extends Pick<
     ReplicaSettings,
-    "listen" | "origins" | "relayOnly" | "trustedProxies" | "refuseOldClients" | "logLevel" | "limits"
+    "listen" | "origins" | "relayOnly" | "trustedProxies" | "logLevel" | "limits"
   > {
   /** The replica's folder, absolute. */
   readonly directory: string;
@@ -134,7 +134,6 @@ export function configurationIn(
     relayOnly: settings.relayOnly,
     trustedProxies: settings.trustedProxies,
     hostNames: settings.hostNames ?? [],
-    refuseOldClients: settings.refuseOldClients,
     tokenFile: settings.tokenFile && resolve(directory, settings.tokenFile),
     dataDirectory: resolve(directory, settings.data),
     externalSigner: self.signer.external && externalSignerIn(directory, keys, settings.signerAddress),

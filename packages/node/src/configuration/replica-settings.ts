@@ -91,7 +91,7 @@ export interface ReplicaSettings {
    * a second.
    */
   readonly tokenFile?: string | undefined;
-  /** Whether to refuse libraries and gateways up to version 0.5.0, which do not prove their keys. */
+  /** Has no effect: every client must prove its key. */
   readonly refuseOldClients?: boolean | undefined;
   /** Folder of the store. */
   readonly data: string;

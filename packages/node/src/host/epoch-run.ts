@@ -24,7 +24,7 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { faultsOfGenesis, protocolOfGenesis, provesReplies } from "../genesis/check-genesis.ts";
+import { faultsOfGenesis, protocolOfGenesis } from "../genesis/check-genesis.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
@@ -219,11 +219,10 @@ export class EpochRun {
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
     if (this.#approvals !== undefined) this.#logAwaitedApproval();
     const exports = new ExportServer({ configuration, store: disk.store, log, share: this.links.background });
-    const plainReplies = plainRepliesOf(epoch, this.shared.known.all);
     const users = openRegistrar(configuration, replica, this.shared);
     this.#stopList.onStop(async () => users?.close());
-    const parts = { driver, replica, port, refusals, exports, log, plainReplies, users: users?.registrar };
-    const clients = await openClientServer(configuration, parts);
+    const parts = { driver, replica, port, refusals, exports, users: users?.registrar };
+    const clients = openClientServer(configuration, parts);
     this.#clients = clients;
     this.#stopList.onStop(() => clients.close());
     const stopServing = this.shared.localClients.serve({
@@ -316,7 +315,6 @@ export class EpochRun {
     const { ordering, replies } = protocolOfGenesis(epoch);
     this.#diskWatch = new DiskWatch({ ...configuration, store, log });
     life.onStop(async () => this.#diskWatch?.stop());
-    const mayLackKeys = hasGainedProofs(known.all);
     const options = {
       self: configuration.id,
       ordering,
@@ -326,8 +324,7 @@ export class EpochRun {
       observer: observerOf?.(configuration),
       convert: services.convert,
       leavers: this.#leavers,
-      needsPlainReplies: (client: Digest) =>
-        localClients.trusts(client) || (mayLackKeys && this.#clients?.hasOldLibrary(client) === true),
+      needsPlainReplies: (client: Digest) => localClients.trusts(client),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
       ...this.shared.serviceLog?.follow(checked.wasExecuted, epoch.service?.version),
@@ -408,18 +405,4 @@ export class EpochRun {
       },
     });
   }
-}
-
-/**
- * Whether the cluster began without proven replies and has them in the newest of these epochs. Clients with
- * the first `client.json` then have no keys to verify proofs.
- */
-function hasGainedProofs(epochs: readonly Genesis[]): boolean {
-  const proves = epochs.map(provesReplies);
-  return proves[0] === false && proves.at(-1) === true;
-}
-
-function plainRepliesOf(epoch: Genesis, epochs: readonly Genesis[]): "all" | "without-epochs" | undefined {
-  if (!provesReplies(epoch)) return "all";
-  return hasGainedProofs(epochs) ? "without-epochs" : undefined;
 }

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { connect } from "node:tls";
 import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
-import { SIGNING_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { bindingOf } from "@destiny/client/links/open-tls";
 import { ClientTable } from "@destiny/core/replica/state/clients/client-table";
 import { UserRunner } from "@destiny/core/replica/state/users/user-runner";
@@ -111,7 +111,7 @@ async function dial(users: Registrar) {
     coordinatorOf: () => 0,
     admits: () => false,
     onAssign() {},
-    onSubmit() {},
+    onSubmit: () => true,
     report() {},
     noticeFor: (client) => ({ client, latest: 0, assigns: true, crowded: false }),
   });
@@ -120,7 +120,7 @@ async function dial(users: Registrar) {
     host: "127.0.0.1",
     port: server.port,
     rejectUnauthorized: false,
-    ALPNProtocols: [SIGNING_PROTOCOL],
+    ALPNProtocols: [CLIENT_PROTOCOL],
   });
   const answers: unknown[] = [];
   const parser = new FrameParser(1 << 16, (frame) => {

@@ -12,7 +12,6 @@ import type { EpochRun } from "./epoch-run.ts";
 const EMPTY_CLIENT_STATISTICS: ClientServerStatistics = {
   connections: 0,
   clients: 0,
-  oldClients: 0,
   underWayBytes: 0,
   accepted: 0,
   ...newTraffic(),

@@ -200,11 +200,6 @@ interface RefusedInputCount {
 const CLIENT_READINGS: readonly Reading<ClientServerStatistics>[] = [
   ["client_connections", "Connections of clients", (clients) => clients.connections],
   ["client_names", "Clients with a connection", (clients) => clients.clients],
-  [
-    "client_old_libraries",
-    "Connected clients that do not prove their keys",
-    (clients) => clients.oldClients ?? 0,
-  ],
   ["client_accepted_total", "Connections of clients accepted", (clients) => clients.accepted],
   ["client_under_way_bytes", "Bytes of requests that are being checked", (clients) => clients.underWayBytes],
   ["client_received_bytes_total", "Bytes from clients", (clients) => clients.bytesIn],

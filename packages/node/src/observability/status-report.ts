@@ -141,8 +141,6 @@ export interface StatusReport
   /** Progress of the state transfer, in pages; null if there is no transfer. */
   readonly transfer: TransferProgress | null;
   readonly clients: number;
-  /** Connected clients whose libraries do not prove their keys. Absent up to version 0.5.0. */
-  readonly oldClients?: number | undefined;
   /** The places for calls, and who waits for one. Absent up to version 0.7.0. */
   readonly gate?: GateStatus | undefined;
   readonly queuedBytes: number;
@@ -236,7 +234,6 @@ export function statusReport(
     current: core.isCurrent,
     transfer,
     clients,
-    oldClients: status.clients.oldClients,
     gate: status.gate,
     queuedBytes,
     time: core.time,

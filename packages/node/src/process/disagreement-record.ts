@@ -46,7 +46,6 @@ export function recordDisagreement(
     instances: [],
     conversions: [],
     queuedBytes: 0,
-    oldClients: 0,
     lag: null,
     current: false,
     transfer: null,

@@ -5,7 +5,6 @@ import { historyOf } from "@destiny/node/genesis/history-readers";
 import { ownersIn } from "@destiny/node/genesis/key-list";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { attachmentWarningsOf } from "@destiny/node/live/attachment-warnings";
-import { clientWarningsOf } from "@destiny/node/live/client-warnings";
 import { type ClusterView, failuresOf } from "@destiny/node/live/cluster-view";
 import { conversionRemarksOf } from "@destiny/node/live/conversion-remarks";
 import { disagreementRemarksOf } from "@destiny/node/live/disagreement-remarks";
@@ -217,7 +216,6 @@ function warningsOf({ genesis, statuses }: PresentEpoch): string[] {
     ...queryRemarksOf(reports.map(({ queries }) => queries)).map(printable),
     ...importWarningsOf(reports),
     ...conversionRemarksOf(reports),
-    ...clientWarningsOf(reports),
     ...gateRemarksOf(reports, genesis.admission.names).map(printable),
     ...timeWarningsOf(reports),
     ...quotaWarningsOf(reports),

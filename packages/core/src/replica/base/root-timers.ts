@@ -22,8 +22,6 @@ export const READINGS_TIMER: TimerId = 9;
 export const VOUCH_TIMER: TimerId = 11;
 /** Expires when the budgets of live queries should be renewed. */
 export const LIVE_TIMER: TimerId = 12;
-/** Expires when a crowd of late clients should be told to wait. */
-export const LATE_TIMER: TimerId = 13;
 /** Expires when further watchers should get the results of their live queries. */
 export const PUSH_TIMER: TimerId = 14;
 
@@ -40,6 +38,5 @@ export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [COMPARISON_TIMER]: "comparison of results",
   [READINGS_TIMER]: "readings for a batch",
   [LIVE_TIMER]: "live queries",
-  [LATE_TIMER]: "late clients",
   [PUSH_TIMER]: "pushes",
 };

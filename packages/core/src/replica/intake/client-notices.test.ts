@@ -8,18 +8,16 @@ test.each([
   { bytes: 32_768, transit: { isAnySending: true }, claims: true },
   { bytes: 32_768, transit: { isBacklogged: true }, claims: true },
   { bytes: 100, transit: { isAnySending: true, isBacklogged: true }, claims: false },
-  { bytes: 100, transit: {}, isLate: true, claims: true },
   { bytes: 100, transit: { isCrowded: true }, claims: true },
 ])(
   "a coordinator that holds $bytes bytes, with $transit, claims progress: $claims",
-  ({ bytes, transit, isLate = false, claims }) => {
+  ({ bytes, transit, claims }) => {
     const notices = new ClientNotices({
       options: { self: 0, links: UNMEASURED_LINKS, transit, parameters: { statusPeriod: 1_000_000 } },
       state: { clients: { latest: () => 0, last: () => 0 }, time: { deferred: { lastOf: () => 0 } } },
       orderer: { routing: { partitioned: true } },
       handler: {
         gate: { onNotice() {}, isContendedFor: () => false },
-        late: { shouldWait: () => isLate },
         coordinatorOf: () => 0,
         queue: { of: () => [{ bytes: { length: bytes } }] },
       },

@@ -154,10 +154,9 @@ export class ClientNotices {
       batchBytes: isLimited ? window.batchBytes : 0,
       ...(handler.gate.isContendedFor(client) && { isContended: true }),
       isProgressing:
-        handler.late.shouldWait(client) ||
-        (coordinator === self || holdsLong
+        coordinator === self || holdsLong
           ? hasDelivered || awaitsValues || links.areSaturated || transit?.isCrowded === true
-          : transit?.mayBeSending(coordinator) === true),
+          : transit?.mayBeSending(coordinator) === true,
     };
   }
 }

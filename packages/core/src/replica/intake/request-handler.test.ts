@@ -403,14 +403,3 @@ test.each([
   handler.renew();
   expect(handler.gate.report().places < places).toBe(isMoving);
 });
-
-test("in a crowd of late clients, only the first copy of a request is answered", () => {
-  const { handler, replies } = new Stage();
-  const crowd = [..."abcdefghijklmnop"].map((name) => request(clientOf(name, 0), 5));
-  for (const each of [...crowd, ...crowd]) handler.submit(each);
-  expect(replies.splice(0)).toHaveLength(2 * crowd.length);
-  handler.late.tick();
-  handler.late.tick();
-  for (const each of [...crowd, request(alice, 6)]) handler.submit(each);
-  expect(replies).toMatchObject([{ client: alice, timestamp: 6 }]);
-});

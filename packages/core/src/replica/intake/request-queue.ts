@@ -62,11 +62,6 @@ export class RequestQueue {
     return this.#queue.length - this.#heldBack.count;
   }
 
-  /** The number of clients of which a request is held. */
-  get clientCount(): number {
-    return this.#heldRequests.size;
-  }
-
   get empty(): boolean {
     return this.#queue.length === 0;
   }

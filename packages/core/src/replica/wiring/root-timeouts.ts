@@ -22,6 +22,5 @@ export function onRootTimeout(parts: TimedParts, timer: TimerId): void {
   else if (timer === timers.PUSH_TIMER) parts.queries.live.endPause();
   else if (timer === timers.TIME_TIMER) parts.clock.tick();
   else if (timer === timers.COMPARISON_TIMER) parts.proofs.comparison?.tick();
-  else if (timer === timers.LATE_TIMER) parts.handler.late.tick();
   else parts.batches.onTimer(timer);
 }

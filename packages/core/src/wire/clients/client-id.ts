@@ -22,7 +22,7 @@ const NO_SESSION = "\0".repeat(SESSION_BYTES);
 /** The session under which the client table stores the floor of an identity. No request may name it. */
 export const EVICTED_SESSIONS: string = "\xff".repeat(SESSION_BYTES);
 
-/** The first bytes of a session whose library signs its hellos. */
+/** The first bytes of a plain key's session. Replicas of 0.9.0 serve such a session only after a signed hello. */
 export const SIGNING_PREFIX = "\xa7sig";
 
 /** The first bytes of a certified key's session. Its requests never execute as those of a plain key. */
@@ -31,11 +31,6 @@ export const USER_PREFIX = "\xa7usr";
 /** Whether the session acts for a user. This has a meaning only from feature level 7. */
 export function isUserSession(client: ClientId): boolean {
   return client.startsWith(USER_PREFIX, DIGEST_BYTES);
-}
-
-/** Whether replicas serve this id only after a signed hello, whichever protocol a connection speaks. */
-export function needsSignedHello(client: ClientId): boolean {
-  return client.startsWith(SIGNING_PREFIX, DIGEST_BYTES) || isUserSession(client);
 }
 
 /** Whether the id names a client session. */

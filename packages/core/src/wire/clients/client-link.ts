@@ -77,12 +77,12 @@ export function isHeartbeat(frame: Uint8Array): boolean {
   return frame.length === HEARTBEAT.length && HEARTBEAT.every((byte, i) => byte === frame[i]);
 }
 
-/** Encodes a notice. The optional members are left out unless the receiver `takesReports`. */
-export function encodeNotice(notice: Notice, takesReports = false): Uint8Array {
+/** Encodes a notice. Without `queue`, it has none of the optional members. */
+export function encodeNotice(notice: Notice): Uint8Array {
   const { client, latest, assigns, crowded, queue, moveTo = NO_REPLICA, lacks = [], passed = [] } = notice;
   const out = new Writer(128).u8(PROTOCOL_VERSION).u8(Kind.Notice);
   writeClient(out, client).u48(latest).u8(Number(assigns)).u8(Number(crowded));
-  if (!takesReports || queue === undefined) return out.finish();
+  if (queue === undefined) return out.finish();
   out.u32(Math.min(Math.ceil(queue.wait), U32_MAX)).u32(Math.ceil(queue.batchBytes));
   out
     .u8(Number(queue.isProgressing))

@@ -29,7 +29,8 @@ export interface Hello {
   readonly registration?: Registration | undefined;
 }
 
-type SignedHello = Hello & { readonly signature: Uint8Array };
+/** A hello with its signature for one connection. */
+export type SignedHello = Hello & { readonly signature: Uint8Array };
 
 /** The bytes that a hello's signature covers. */
 export function statementOfHello({ cluster, client }: Hello, { fingerprint, binding }: Channel): Uint8Array {

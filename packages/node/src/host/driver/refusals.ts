@@ -22,14 +22,20 @@ export class Refusals {
     this.#log = log;
   }
 
-  report(peer: ReplicaId | undefined, reason: string): void {
+  /** `advice` explains the reason in the log. */
+  report(peer: ReplicaId | undefined, reason: string, advice?: string): void {
     const key = `${peer ?? "-"} ${reason}`;
     const count = (this.counts.get(key) ?? 0) + 1;
     this.counts.set(key, count);
     const now = performance.now();
     if (now - (this.#loggedAt.get(key) ?? Number.NEGATIVE_INFINITY) < REPORT_MILLIS) return;
     this.#loggedAt.set(key, now);
-    this.#log("warn", "refused", { ...(peer === undefined ? {} : { peer }), reason, count });
+    this.#log("warn", "refused", {
+      ...(peer === undefined ? {} : { peer }),
+      reason,
+      count,
+      ...(advice && { advice }),
+    });
     if (reason === Misbehaviour.OtherState && !this.#hasLoggedDivergence) this.#logDivergence(peer);
   }
 

@@ -1,11 +1,7 @@
-import type { Digest } from "@destiny/core/kernel/ids";
+import { OLD_LIBRARY } from "@destiny/client/links/client-protocols";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Replica } from "@destiny/core/replica/replica";
 import { isAdmitted, isTrustedReader } from "@destiny/core/replica/state/clients/client-policy";
-import { toHex } from "@destiny/core/wire/hex";
-import { fromDigest } from "@destiny/core/wire/reader";
-import type { HostLog } from "@destiny/system/host-log";
-import { andThen } from "@destiny/system/time/maybe-promise";
 import { clientsAndRelaysRoom, handshakesWithin, replicaRoom } from "../../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { ClientPort } from "../../transport/clients/client-port.ts";
@@ -21,9 +17,6 @@ import { DEFAULT_CLIENT_LIMITS } from "../../transport/clients/options.ts";
 import type { Refusals } from "../driver/refusals.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
 import { clientPolicyOf } from "./from-genesis.ts";
-
-/** The most keys of old libraries that are logged in one epoch. */
-const LOGGED_KEYS_MAX = 256;
 
 type Reporter = Pick<Refusals, "report">;
 
@@ -43,18 +36,16 @@ interface ClientServerParts {
   readonly port: ClientPort;
   readonly refusals: Reporter;
   readonly exports: ExportHandler;
-  readonly log: HostLog;
-  readonly plainReplies: ClientServerOptions["plainReplies"];
   readonly users: ClientServerOptions["users"];
 }
 
 /** Begins to serve the clients of one epoch. */
 export function openClientServer(
   configuration: ReplicaConfiguration,
-  { driver, replica, port, refusals, exports, log, plainReplies, users }: ClientServerParts,
-): Promise<ClientServer> {
+  { driver, replica, port, refusals, exports, users }: ClientServerParts,
+): ClientServer {
   const clientPolicy = clientPolicyOf(configuration.genesis);
-  return ClientServer.open(
+  return new ClientServer(
     {
       ...portOptionsOf(configuration, refusals),
       replica: configuration.id,
@@ -66,20 +57,10 @@ export function openClientServer(
       callerOf: (key) => replica.userState.users?.callerOf(key) ?? key,
       onInquire: (inquiry) => driver.inquire(inquiry),
       admits: (client) => isAdmitted(clientPolicy, client) || isTrustedReader(clientPolicy, client),
-      isHistoryClosed: clientPolicy.history?.isClosed,
       admitsAnyone: clientPolicy.type !== "list",
-      plainReplies,
       users,
-      refusesOldClients: configuration.refuseOldClients,
-      onOldClient: oldClientLogger(log),
-      onSubmit: (request, from) =>
-        andThen(driver.submit(request), (isSigned) => {
-          if (isSigned) from.prove();
-          else from.reject?.();
-        }),
-      onAssign: async (assign, from) => {
-        if (await driver.reassign(assign)) from.prove();
-      },
+      onSubmit: (request) => driver.submit(request),
+      onAssign: async (assign) => void (await driver.reassign(assign)),
       reads: driver.reads,
       exports,
     },
@@ -87,20 +68,11 @@ export function openClientServer(
   );
 }
 
-function oldClientLogger(log: HostLog): (key: Digest, address: string) => void {
-  const logged = new Set<Digest>();
-  return (key, address) => {
-    if (logged.has(key) || logged.size >= LOGGED_KEYS_MAX) return;
-    logged.add(key);
-    log("warn", "a client of version 0.5.0 or older does not prove its key: upgrade it", {
-      key: toHex(fromDigest(key)),
-      address,
-    });
-  };
-}
-
-function portOptionsOf(configuration: ReplicaConfiguration, refusals: Reporter): ClientPortOptions {
-  const { genesis, self, listen, limits, tlsKeyPem } = configuration;
+function portOptionsOf(
+  configuration: ReplicaConfiguration,
+  refusals: Reporter,
+): Omit<ClientPortOptions, "epochs"> {
+  const { self, listen, limits, tlsKeyPem } = configuration;
   const room = replicaRoom(limits.clientConnectionsMax);
   return {
     listen: listen.client,
@@ -109,9 +81,13 @@ function portOptionsOf(configuration: ReplicaConfiguration, refusals: Reporter):
     limits: {
       connectionsMax: clientsAndRelaysRoom(configuration).clients,
       ...handshakesWithin(room.clientHandshakes, DEFAULT_CLIENT_LIMITS),
-      rememberedRequestsMax: 4 * genesis.parameters.pipeline,
       backlogBytesMax: limits.clientBacklogBytesMax,
     },
-    report: (fault) => refusals.report(undefined, `client-${fault}`),
+    report: (fault) =>
+      refusals.report(
+        undefined,
+        `client-${fault}`,
+        fault === "old-library" ? `a client's ${OLD_LIBRARY}` : undefined,
+      ),
   };
 }

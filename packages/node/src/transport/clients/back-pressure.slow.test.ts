@@ -1,8 +1,10 @@
+import { once } from "node:events";
 import { setTimeout as pause } from "node:timers/promises";
 import { connect, type TLSSocket } from "node:tls";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { type Link, LinkPool } from "@destiny/client/links/link-pool";
+import { bindingOf } from "@destiny/client/links/open-tls";
 import { encodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { Request } from "@destiny/core/wire/clients/request";
@@ -52,10 +54,7 @@ async function open(limits: Partial<ClientLimits> = {}, port = 0) {
     coordinatorOf: () => 0,
     noticeFor: (client) => ({ client, latest: 0, assigns: true, crowded: false }),
     admits: (client) => client !== STRANGER,
-    onSubmit: ({ client }, link) => {
-      submitted.push(client);
-      link.prove();
-    },
+    onSubmit: ({ client }) => submitted.push(client) > 0,
     onAssign: () => undefined,
     report: (fault) => void faults.push(fault),
   });
@@ -66,10 +65,6 @@ async function open(limits: Partial<ClientLimits> = {}, port = 0) {
 function poolOf({ port }: ClientServer): LinkPool {
   const address = { id: 0, clientHost: "127.0.0.1", clientPort: port, fingerprint: certificate.fingerprint };
   return new LinkPool({ replicas: [address] } as unknown as ClusterDescription);
-}
-
-function helloOf(client: string): Uint8Array {
-  return encodeClientMessage({ type: "hello", cluster: CLUSTER, client });
 }
 
 function submitOf(client: string, bytes: number): Uint8Array {
@@ -98,7 +93,7 @@ function join(pool: LinkPool, client: string) {
 }
 
 /** A connection that has said hello and reads nothing. */
-function socketOf({ port }: ClientServer, client: string): TLSSocket {
+async function socketOf({ port }: ClientServer, client: string): Promise<TLSSocket> {
   const socket = connect({
     host: "127.0.0.1",
     port,
@@ -106,7 +101,9 @@ function socketOf({ port }: ClientServer, client: string): TLSSocket {
     ALPNProtocols: [CLIENT_PROTOCOL],
   });
   socket.on("error", () => undefined);
-  socket.write(encodeFrame(helloOf(client)));
+  await once(socket, "secureConnect");
+  const channel = { fingerprint: certificate.fingerprint, binding: bindingOf(socket) };
+  socket.write(encodeFrame(hellos.get(client)!.signHello(channel)));
   closing.push(() => socket.destroy());
   return socket;
 }
@@ -183,7 +180,7 @@ test("a client that reads gets all replies of a burst above its backlog limit", 
 
 test("requests of a client with too many unread replies wait until it reads", async () => {
   const { server, submitted } = await open({ backlogBytesMax: MEBIBYTE });
-  const socket = socketOf(server, nameOf(1));
+  const socket = await socketOf(server, nameOf(1));
   socket.write(encodeFrame(submitOf(nameOf(1), 1)));
   await until(() => submitted.pop() !== undefined);
   for (let i = 0; i < 8; i += 1) server.send(nameOf(1), replyOf(nameOf(1), 3 * MEBIBYTE));
@@ -197,9 +194,9 @@ test("requests of a client with too many unread replies wait until it reads", as
 test("large requests wait while incomplete frames fill their budget, and small requests pass", async () => {
   const limits = { incompleteBytesMax: 600_000, blockingFrameTimeoutMillis: 1_000 };
   const { server, submitted, faults } = await open(limits);
-  const large = socketOf(server, nameOf(2));
-  const small = socketOf(server, nameOf(3));
-  socketOf(server, nameOf(1)).write(encodeFrame(submitOf(nameOf(1), 500_000)).subarray(0, 50_000));
+  const large = await socketOf(server, nameOf(2));
+  const small = await socketOf(server, nameOf(3));
+  (await socketOf(server, nameOf(1))).write(encodeFrame(submitOf(nameOf(1), 500_000)).subarray(0, 50_000));
   await until(() => server.statistics().clients === 3 && server.statistics().bytesIn > 50_000);
   large.write(encodeFrame(submitOf(nameOf(2), 500_000)));
   await until(() => server.statistics().bytesIn > 60_000);
@@ -211,7 +208,9 @@ test("large requests wait while incomplete frames fill their budget, and small r
 
 test("one turn of the event loop reads a bounded amount, however many clients send", async () => {
   const { server, submitted } = await open();
-  const sockets = Array.from({ length: 40 }, (_, number) => socketOf(server, nameOf(number)));
+  const sockets = await Promise.all(
+    Array.from({ length: 40 }, (_, number) => socketOf(server, nameOf(number))),
+  );
   await until(() => server.statistics().clients === sockets.length);
   for (const [number, socket] of sockets.entries())
     socket.write(encodeFrame(submitOf(nameOf(number), 500_000)));

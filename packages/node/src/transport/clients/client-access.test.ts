@@ -2,9 +2,8 @@ import { once } from "node:events";
 import { connect } from "node:tls";
 import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { drawSession } from "@destiny/client/links/client-identity";
-import { ASKING_PROTOCOL, CLIENT_PROTOCOL, SIGNING_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { bindingOf } from "@destiny/client/links/open-tls";
-import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import { EVICTED_SESSIONS } from "@destiny/core/wire/clients/client-id";
 import { decodeNotice, HEARTBEAT, isHeartbeat, type Notice } from "@destiny/core/wire/clients/client-link";
 import {
@@ -27,7 +26,7 @@ import type { ClientServerOptions } from "./options.ts";
 const { fingerprint, ...pems } = await createReplicaCertificate({ replica: 0, cluster: "test", hosts: [] });
 const newSession = (): string => String.fromCharCode(...drawSession(0));
 const NEW = numberedClient(1, newSession());
-const OLD = numberedClient(1, "s".repeat(16));
+const OTHER_SESSION = numberedClient(1, newSession());
 const KEY = numberedClient(1);
 /** The latest executed timestamp of every client. */
 const LATEST = 2 ** 47;
@@ -79,22 +78,27 @@ async function open(overrides: Partial<ClientServerOptions> = {}) {
       crowded: false,
       queue: QUEUE,
     }),
-    onSubmit: ({ timestamp }, link) => (timestamp === FORGED ? link.reject?.() : link.prove()),
+    onSubmit: ({ timestamp }) => timestamp !== FORGED,
     onInquire: async (inquiry) => void inquiries.push(inquiry),
     report: (fault) => void faults.push(fault),
     ...overrides,
   });
   onTestFinished(() => server.close());
-  const greet = async (name: Name, how: "signed" | "unsigned", ...more: Uint8Array[]) => {
+  const greet = async (name: Name, ...more: Uint8Array[]) => {
     const peer = await dial(server);
-    await peer.exchange(how === "signed" ? name.signHello(peer.channel) : name.hello, ...more);
+    await peer.exchange(name.signHello(peer.channel), ...more);
     return peer;
   };
   return { server, faults, inquiries, greet };
 }
 
-async function dial({ port }: ClientServer, protocol = SIGNING_PROTOCOL) {
-  const socket = connect({ host: "127.0.0.1", port, rejectUnauthorized: false, ALPNProtocols: [protocol] });
+async function dial({ port }: ClientServer) {
+  const socket = connect({
+    host: "127.0.0.1",
+    port,
+    rejectUnauthorized: false,
+    ALPNProtocols: [CLIENT_PROTOCOL],
+  });
   const messages = [] as ReplicaMessage[];
   const notices = [] as Notice[];
   let echoes = 0;
@@ -116,50 +120,30 @@ async function dial({ port }: ClientServer, protocol = SIGNING_PROTOCOL) {
   return { socket, notices, exchange, channel: { fingerprint, binding: bindingOf(socket) } };
 }
 
-test.each([
-  ["a key", KEY],
-  ["a session", OLD],
-])("an unsigned hello for %s gets only the replies to its own signed requests", async (_, name) => {
+test("all connections of a client get its replies, but only the sender learns of a forged request", async () => {
   const { server, greet } = await open();
-  const copied = requestOf(name, 5);
-  const fresh = requestOf(name, LATEST + 1);
-  const secret = requestOf(name, FORGED);
-  const peers = [
-    await greet(name, "signed"),
-    await greet(name, "unsigned"),
-    await greet(name, "unsigned", submit(copied), submit(secret)),
-    await greet(name, "unsigned", submit(fresh), inquire(name, secret)),
-  ];
-  for (const request of [copied, fresh, secret]) server.send(name.client, replyTo(request));
-  expect(await Promise.all(peers.map(({ exchange }) => exchange()))).toEqual(
-    [[copied, fresh, secret], [], [copied], [fresh]].map((requests) => requests.map(replyTo)),
-  );
-  expect(peers[3]?.notices.at(-1)?.passed).toEqual([secret.digest]);
-  expect(server.statistics().oldClients).toBe(2);
-});
-
-test("a stranger, also with a copied request, holds no permit and learns no queue or timestamp", async () => {
-  const { server, greet, inquiries } = await open();
-  const stranger = await greet(OLD, "unsigned", inquire(OLD), submit(requestOf(OLD, 5)), inquire(OLD));
-  server.notify({ client: OLD.client, latest: LATEST, assigns: true, crowded: false, queue: QUEUE });
-  await stranger.exchange();
-  expect([inquiries, stranger.notices.map(({ queue }) => queue?.wait)]).toEqual([[], [undefined, 0, 0]]);
-  expect(stranger.notices.map(({ latest }) => latest)).not.toContain(LATEST);
-  expect((stranger.notices[0]?.latest ?? 0) / TICKS_PER_MILLI).toBeCloseTo(Date.now(), -5);
-  await greet(OLD, "unsigned", submit(requestOf(OLD, LATEST + 1)), inquire(OLD));
-  await greet(NEW, "signed", inquire(NEW));
-  expect(inquiries).toHaveLength(2);
-});
-
-test("an old library that begins a connection with an inquiry is asked for its whole requests", async () => {
-  const { greet, inquiries } = await open();
-  const requests = [requestOf(OLD, 5), requestOf(OLD, LATEST + 1)];
-  const { notices } = await greet(OLD, "unsigned", inquire(OLD, ...requests), inquire(OLD));
-  expect(notices.slice(1)).toMatchObject([
-    { passed: requests.map(({ digest }) => digest) },
-    { uploadWait: 0 },
+  const [own, second, other] = [await greet(NEW), await greet(NEW), await greet(OTHER_SESSION)];
+  const refusal = {
+    type: "refusal",
+    client: NEW.client,
+    timestamp: FORGED,
+    code: RefusalCode.BadSignature,
+    coordinator: 0,
+  } as const;
+  expect(await own.exchange(submit(requestOf(NEW, FORGED)))).toEqual([refusal]);
+  const reply = replyTo(requestOf(NEW, 5));
+  for (const each of [refusal, reply]) server.send(NEW.client, each);
+  expect(await Promise.all([own, second, other].map(({ exchange }) => exchange()))).toEqual([
+    [reply],
+    [reply],
+    [],
   ]);
-  expect(inquiries).toEqual([]);
+});
+
+test("a client gets reports of the queue with its welcome, and its inquiries reach the replica", async () => {
+  const { greet, inquiries } = await open();
+  const { notices } = await greet(NEW, inquire(NEW));
+  expect([notices, inquiries]).toMatchObject([[{ latest: LATEST, queue: QUEUE }], [{ client: NEW.client }]]);
 });
 
 test("a signed hello holds for one connection, one replica, one key and one session", async () => {
@@ -171,7 +155,7 @@ test("a signed hello holds for one connection, one replica, one key and one sess
     () => NEW.signHello(elsewhere),
     (channel: typeof elsewhere) => NEW.signHello({ ...channel, fingerprint: "0".repeat(64) }),
     signedBy(numberedClient(2, NEW.client.slice(32))),
-    signedBy(OLD),
+    signedBy(OTHER_SESSION),
   ]) {
     const { exchange, channel } = await dial(server);
     expect(await exchange(helloFor(channel))).toMatchObject([{ code: RefusalCode.BadSignature }]);
@@ -179,81 +163,54 @@ test("a signed hello holds for one connection, one replica, one key and one sess
   }
 });
 
-test.each([1, 2, 3, 4, 5, 6])(
-  "destiny-client/%i refuses an unsigned hello for a new library's session",
-  async (version) => {
-    const { exchange, notices } = await dial((await open()).server, `destiny-client/${version}`);
-    expect([await exchange(NEW.hello), notices]).toMatchObject([[{ code: RefusalCode.BadSignature }], []]);
-  },
-);
-
 test("one proved key opens no other name on its connection", async () => {
-  const { server, greet } = await open();
-  const { exchange } = await greet(numberedClient(2), "signed", KEY.hello);
-  server.send(KEY.client, replyTo(requestOf(KEY, 5)));
-  expect(await exchange()).toEqual([]);
+  const { greet, faults } = await open();
+  const { socket } = await greet(numberedClient(2), KEY.hello);
+  await until(() => socket.closed);
+  expect(faults).toEqual(["old-library"]);
 });
 
-test("hellos and copied requests displace no connection of the key's holder", async () => {
-  const { greet } = await open({ limits: { connectionsPerClientMax: 2, connectionsMax: 3 } });
-  const own = [await greet(KEY, "signed"), await greet(KEY, "unsigned", submit(requestOf(KEY, LATEST + 1)))];
-  const others = [await greet(KEY, "unsigned"), await greet(KEY, "unsigned", submit(requestOf(KEY, 5)))];
-  await Promise.all([...own, ...others].map(({ exchange }) => exchange()));
-  expect([...own, ...others].map(({ socket }) => socket.closed)).toEqual([false, false, true, true]);
+test("a client with too many connections loses the oldest", async () => {
+  const { greet } = await open({ limits: { connectionsPerClientMax: 2 } });
+  const peers = [await greet(KEY), await greet(KEY), await greet(KEY)];
+  await Promise.all(peers.map(({ exchange }) => exchange()));
+  expect(peers.map(({ socket }) => socket.closed)).toEqual([true, false, false]);
+});
+
+test("connections that wait for their pages do not fill the server", async () => {
+  const { server, greet } = await open({ limits: { connectionsMax: 1 } });
+  const waiting = await dial(server);
+  waiting.socket.write(encodeFrame(HEARTBEAT));
+  await until(() => server.statistics().connections === 1);
+  const { socket } = await greet(KEY);
+  await until(() => waiting.socket.closed);
+  expect(socket.closed).toBe(false);
 });
 
 test("a key that fills the server gives up its oldest connection only to another proved key", async () => {
   const { greet } = await open({ limits: { connectionsPerClientMax: 1, connectionsMax: 2 } });
-  const session = () => greet(numberedClient(1, newSession()), "signed");
+  const session = () => greet(numberedClient(1, newSession()));
   const peers = [await session(), await session(), await session()];
-  peers.push(await greet(numberedClient(2), "unsigned"), await greet(numberedClient(2), "signed"));
+  peers.push(await greet(numberedClient(2)));
   await Promise.all(peers.map(({ exchange }) => exchange()));
-  expect(peers.map(({ socket }) => socket.closed)).toEqual([true, false, true, true, false]);
+  expect(peers.map(({ socket }) => socket.closed)).toEqual([true, false, true, false]);
 });
 
-test.each(["unsigned", "signed"] as const)(
-  "incomplete frames after %s hellos delay no other key's long request",
-  async (how) => {
-    const { greet, faults } = await open({ limits: { incompleteBytesMax: 1_200_000 } });
-    const start = encodeFrame(submit(requestOf(OLD, 5, 400_000))).subarray(0, 100);
-    for (let i = 0; i < 4; i += 1) (await greet(OLD, how)).socket.write(start);
-    const other = numberedClient(2);
-    const { exchange } = await greet(other, "signed");
-    expect(await exchange(submit(requestOf(other, FORGED, 400_000)))).toHaveLength(1);
-    expect(faults).toEqual([]);
-  },
-);
+test("incomplete frames of one key delay no other key's long request", async () => {
+  const { greet, faults } = await open({ limits: { incompleteBytesMax: 1_200_000 } });
+  const start = encodeFrame(submit(requestOf(NEW, 5, 400_000))).subarray(0, 100);
+  for (let i = 0; i < 4; i += 1) (await greet(NEW)).socket.write(start);
+  const other = numberedClient(2);
+  const { exchange } = await greet(other);
+  expect(await exchange(submit(requestOf(other, FORGED, 400_000)))).toHaveLength(1);
+  expect(faults).toEqual([]);
+});
 
 test("a gateway's connection that waits for its page leaves the handshakes of its address", async () => {
   const { server, greet } = await open({ limits: { pendingPerAddressMax: 1 } });
   const waiting = await dial(server);
   waiting.socket.write(encodeFrame(HEARTBEAT));
   await until(() => server.statistics().connections === 1);
-  await greet(KEY, "signed");
+  await greet(KEY);
   expect(await waiting.exchange(NEW.signHello(waiting.channel))).toMatchObject([{ type: "welcome" }]);
-});
-
-test("a plain reply waits for an old library's request", async () => {
-  const { server, greet } = await open({ plainReplies: "all" });
-  const { exchange } = await greet(KEY, "unsigned");
-  const request = requestOf(KEY, 5);
-  server.send(KEY.client, replyTo(request));
-  expect([await exchange(), await exchange(submit(request))]).toEqual([[], [replyTo(request)]]);
-});
-
-test("a late crowd of old libraries loses its connections, and returns after newer libraries", async () => {
-  const { server, faults, greet } = await open();
-  const asking = await dial(server, ASKING_PROTOCOL);
-  await asking.exchange(NEW.signHello(asking.channel), submit(requestOf(NEW, LATEST + 1)));
-  const names = Array.from({ length: 16 }, (_, index) => numberedClient(index + 2));
-  const crowd = await Promise.all(
-    names.map((name) => greet(name, "signed", submit(requestOf(name, LATEST + 1)))),
-  );
-  await until(() => crowd.every(({ socket }) => socket.closed));
-  expect([faults, asking.socket.closed]).toEqual([names.map(() => "old-crowd"), false]);
-
-  const secured: string[] = [];
-  const protocols = [...Array(4).fill(CLIENT_PROTOCOL), ASKING_PROTOCOL];
-  await Promise.all(protocols.map((each) => dial(server, each).then(() => secured.push(each))));
-  expect(secured.indexOf(ASKING_PROTOCOL)).toBeLessThan(3);
 });

@@ -1,12 +1,4 @@
 import type { TLSSocket } from "node:tls";
-import {
-  ASKING_PROTOCOL,
-  FOLLOWING_PROTOCOLS,
-  INQUIRY_PROTOCOLS,
-  NOTICE_PROTOCOLS,
-  READ_PROTOCOLS,
-  SIGNING_PROTOCOLS,
-} from "@destiny/client/links/client-protocols";
 import { bindingOf } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/clients/client-link";
@@ -23,16 +15,14 @@ import { ReplyQueue } from "./reply-queue.ts";
 import type { Traffic } from "./traffic.ts";
 
 /**
- * The size of a hello (version, kind, cluster and client), which is the limit for frames until the hello has
- * arrived.
+ * The size of a hello (version, kind, cluster, client, signature and registration), which is the limit for frames
+ * until the hello has arrived.
  */
-const HELLO_BYTES = 2 + 32 + 64;
+const HELLO_BYTES = 2 + 32 + 64 + HELLO_SIGNATURE_BYTES + REGISTRATION_BYTES_MAX;
 /** The limit for frames after the hello: version, kind, length and the largest request. */
 const MESSAGE_BYTES_MAX: number = 2 + 4 + REQUEST_BYTES_MAX;
 /** Time that a refused client gets to read the refusal before the socket is destroyed. */
 const LINGER_MILLIS = 1_000;
-/** For clients without heartbeats. */
-const KEEP_ALIVE_MILLIS = 15_000;
 /** TLS delivers whole records of 16 KiB, which take several seconds when many clients share a thin link. */
 const RECEIVING_SWEEPS = 8;
 
@@ -69,24 +59,14 @@ export class ClientConnection {
   /** The IPv4 address or IPv6 network that the connection comes from. */
   readonly source: string;
   /**
-   * The key against whose shares the connection counts, or its source where keys are free. Undefined while the
-   * connection may be a stranger's.
+   * The key against whose shares the connection counts, or its source where keys are free. Undefined until the
+   * first valid hello.
    */
   account: string | undefined;
-  /** What hellos are signed for; undefined if the protocol has no signed hellos. */
-  readonly binding: Digest | undefined;
+  /** What hellos are signed for. */
+  readonly binding: Digest;
   /** Frees the connection's place among the pending connections. */
   readonly endHandshake: () => void;
-  /** Whether the client knows heartbeats and notices. */
-  readonly takesNotices: boolean;
-  /** Whether the client knows certified reads. */
-  readonly takesReads: boolean;
-  /** Whether the client knows notices of the epoch. */
-  readonly followsEpochs: boolean;
-  /** Whether the client knows inquiries, and the optional members of a notice. */
-  readonly takesReports: boolean;
-  /** Whether the client asks at the gate before it signs a short request. */
-  readonly asksAtGate: boolean;
   /** Bytes of this connection's requests that are still being verified. */
   underWayBytes = 0;
   readonly #socket: TLSSocket;
@@ -106,21 +86,13 @@ export class ClientConnection {
   constructor(socket: TLSSocket, owner: ConnectionOwner, endHandshake: () => void) {
     this.endHandshake = endHandshake;
     this.source = sourceOf(socket.remoteAddress ?? "");
-    this.binding = SIGNING_PROTOCOLS.includes(socket.alpnProtocol || "") ? bindingOf(socket) : undefined;
+    this.binding = bindingOf(socket);
     this.#socket = socket;
     this.#owner = owner;
-    this.followsEpochs = FOLLOWING_PROTOCOLS.includes(socket.alpnProtocol || "");
-    this.takesReports = INQUIRY_PROTOCOLS.includes(socket.alpnProtocol || "");
-    this.takesNotices = NOTICE_PROTOCOLS.includes(socket.alpnProtocol);
-    this.asksAtGate = socket.alpnProtocol === ASKING_PROTOCOL;
-    this.takesReads = READ_PROTOCOLS.includes(socket.alpnProtocol);
-    const helloBytes =
-      HELLO_BYTES + (this.binding === undefined ? 0 : HELLO_SIGNATURE_BYTES + REGISTRATION_BYTES_MAX);
-    this.#parser = new FrameParser(helloBytes, (frame) => this.#onFrame(frame));
+    this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));
     this.#replies = new ReplyQueue(socket, (bytes) => this.#onBacklog(bytes));
     this.#deadline = new Countdown(owner.limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
-    if (!this.takesNotices) socket.setKeepAlive(true, KEEP_ALIVE_MILLIS);
     socket.on("data", (chunk: Buffer) => this.#read(chunk));
     socket.on("error", () => this.close());
     socket.on("end", () => this.close());
@@ -185,7 +157,7 @@ export class ClientConnection {
    */
   beatIfPaused(): void {
     const isUnheard = this.#pauses.size > 0 || this.isReceiving;
-    if (this.takesNotices && isUnheard && this.#replies.bytes === 0) this.send(HEARTBEAT);
+    if (isUnheard && this.#replies.bytes === 0) this.send(HEARTBEAT);
   }
 
   /**
@@ -198,7 +170,7 @@ export class ClientConnection {
     // The frame timeout restarts while the server has paused reading, unless the client caused the pause by
     // not reading its replies.
     if (this.#pauses.size > 0 && !this.#pauses.has("replies")) this.#partialSinceMillis = nowMillis;
-    if (this.takesNotices && this.clients.size > 0 && this.#silentSweeps > silentSweepsMax) return "silent";
+    if (this.clients.size > 0 && this.#silentSweeps > silentSweepsMax) return "silent";
     if (this.#partialBytes === 0) this.#partialSinceMillis = null;
     else this.#partialSinceMillis ??= nowMillis;
     if (nowMillis - (this.#partialSinceMillis ?? nowMillis) > frameTimeoutMillis) return "slow-frame";

@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import type { Hello } from "@destiny/core/wire/clients/signed-hello";
+import type { SignedHello } from "@destiny/core/wire/clients/signed-hello";
 import { CLUSTER, numberedClient } from "@destiny/testkit/client/numbered-clients";
 import { expect, test, vi } from "vitest";
 import { createReplicaCertificate } from "../../identity/certificates.ts";
@@ -17,7 +17,13 @@ test("users' first hellos take turns by issuer and address, and invented issuers
     registry: { has: () => false, addConnection: vi.fn(), connections: 0 },
   } as never);
   const hello = { client: numberedClient(1).client, cluster: CLUSTER, signature: new Uint8Array(64) };
-  const ignored = { pause: vi.fn(), resume: vi.fn(), endHandshake: vi.fn(), onHelloHeld: vi.fn() };
+  const ignored = {
+    binding: "b".repeat(32),
+    pause: vi.fn(),
+    resume: vi.fn(),
+    endHandshake: vi.fn(),
+    onHelloHeld: vi.fn(),
+  };
   // No signature is valid, so each check ends with a refusal.
   const checked: string[] = [];
   const greet = (issuer: string, source: string): void =>
@@ -28,7 +34,7 @@ test("users' first hellos take turns by issuer and address, and invented issuers
         clients: new Set(),
         refuse: () => checked.push(source),
       } as unknown as ClientConnection,
-      { ...hello, registration: { certificate: { issuer } } } as Hello,
+      { ...hello, registration: { certificate: { issuer } } } as SignedHello,
     );
   for (let index = 0; index < 50; index += 1) {
     greet("crowd", `employee ${index}`);

@@ -4,21 +4,15 @@ import {
   refusalAsUnsigned,
   refusalAtLimit,
 } from "@destiny/client/links/connection-limits";
-import {
-  type ClientId,
-  identityOf,
-  isUserSession,
-  needsSignedHello,
-} from "@destiny/core/wire/clients/client-id";
+import { type ClientId, identityOf, isUserSession } from "@destiny/core/wire/clients/client-id";
 import { encodeReplicaMessage } from "@destiny/core/wire/clients/client-protocol";
 import { type Refusal, RefusalCode } from "@destiny/core/wire/clients/reply";
-import { type Hello, statementOfHello } from "@destiny/core/wire/clients/signed-hello";
+import { type SignedHello, statementOfHello } from "@destiny/core/wire/clients/signed-hello";
 import { refusalOfUser, type UserVerdict } from "@destiny/core/wire/clients/user-refusal";
 import { fromDigest } from "@destiny/core/wire/reader";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import { fingerprintOfPem } from "../../identity/fingerprint.ts";
-import { type ClientAccess, Credential } from "./client-access.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { ClientRegistry } from "./client-registry.ts";
 import { type ClientSender, createRefusal } from "./client-sender.ts";
@@ -48,7 +42,7 @@ export class ClientHellos {
     if (parts.options.users) parts.options.users.onEnded = (selects) => this.#dropEnded(selects);
   }
 
-  onHello(connection: ClientConnection, hello: Hello): void {
+  onHello(connection: ClientConnection, hello: SignedHello): void {
     const { options } = this.#parts;
     const { client, cluster, registration } = hello;
     if (cluster !== options.cluster) return connection.refuse(createRefusal(client), "cluster");
@@ -58,7 +52,7 @@ export class ClientHellos {
     if (refusal !== null) return this.#inOrder(connection, hello, refusal);
     // A plain key's first hello has one signature, which costs less than the connection's handshake.
     const isFirst = connection.clients.size === 0 && !this.#held.has(connection);
-    const needsTurn = hello.signature !== undefined && (registration !== undefined || !isFirst);
+    const needsTurn = registration !== undefined || !isFirst;
     const verify = () => this.#verify(connection, hello);
     const verdict = needsTurn
       ? this.#turns.run(this.#accountOf(connection, hello), connection, verify)
@@ -75,14 +69,14 @@ export class ClientHellos {
    * Whose turns a hello uses. Anybody can name an issuer, so such hellos have turns apart from the
    * organisation's proven connections, and all that name no issuer in force share one turn.
    */
-  #accountOf({ account }: ClientConnection, { registration }: Hello): string {
+  #accountOf({ account }: ClientConnection, { registration }: SignedHello): string {
     if (account !== undefined) return account;
     const issuer = registration?.certificate.issuer;
     return issuer && this.#parts.options.users?.refusalOfIssuer(issuer) === null ? `issuer ${issuer}` : "";
   }
 
   /** Checks a hello's signatures. Returns undefined if it has closed the connection. */
-  #verify(connection: ClientConnection, hello: Hello): MaybePromise<Refusal | null | undefined> {
+  #verify(connection: ClientConnection, hello: SignedHello): MaybePromise<Refusal | null | undefined> {
     const { users } = this.#parts.options;
     const { client, registration } = hello;
     if (!this.#isAuthentic(connection, hello))
@@ -106,7 +100,7 @@ export class ClientHellos {
   /** Answers a hello when its refusal is known and the connection's earlier hellos are answered. */
   #inOrder(
     connection: ClientConnection,
-    hello: Hello,
+    hello: SignedHello,
     refusal: Refusal | null | Promise<Refusal | null | undefined>,
   ): void {
     const held = this.#held.get(connection) ?? { count: 0, last: Promise.resolve() };
@@ -143,25 +137,24 @@ export class ClientHellos {
     if (last !== undefined) connection.endWith(last);
   }
 
-  #answer(connection: ClientConnection, hello: Hello, unadmitted: Refusal | null): void {
-    const { options, registry, sender } = this.#parts;
-    const { client, signature } = hello;
+  #answer(connection: ClientConnection, hello: SignedHello, unadmitted: Refusal | null): void {
+    const { options, limits, registry, sender } = this.#parts;
+    const { client } = hello;
     if (unadmitted !== null)
       return this.#refuse(
         connection,
         unadmitted,
         unadmitted.code === RefusalCode.Busy ? "crowded" : "not-admitted",
       );
-    if (signature === undefined && options.refusesOldClients === true)
-      return this.#refuse(connection, refusalAsUnsigned(client, RefusalCode.NotAdmitted), "old-library");
     // A client that left a shared connection and comes back says hello a second time.
     const known = registry.on(connection).get(client);
-    const refusal = known === undefined ? this.#makeRoom(connection, hello) : null;
+    const refusal = known === undefined ? this.#makeRoom(connection, client) : null;
     if (refusal !== null) return this.#refuse(connection, refusal, "crowded");
 
     this.#accept(connection);
     const access = known ?? registry.add(client, connection);
-    if (signature !== undefined) this.raise(access, Credential.SignedHello);
+    connection.account ??= access.accountIn(options);
+    registry.surplusOf(client, limits.connectionsPerClientMax)?.close("crowded");
     sender.welcome(access);
   }
 
@@ -176,21 +169,8 @@ export class ClientHellos {
       (registry.oldestAnonymous(connection) ?? connection).close("crowded");
   }
 
-  /** Records what a connection has shown for a client. Returns whether that is more than before. */
-  raise(access: ClientAccess, credential: Credential): boolean {
-    const { options, registry, limits } = this.#parts;
-    const { client, connection } = access;
-    if (!registry.raise(access, credential)) return false;
-    if (credential >= Credential.NewRequest) connection.account ??= access.accountIn(options);
-    if (!access.isProven) options.onOldClient?.(identityOf(client), connection.source);
-    registry.surplusOf(client, limits.connectionsPerClientMax)?.close("crowded");
-    return true;
-  }
-
-  #isAuthentic({ binding }: ClientConnection, hello: Hello): boolean {
+  #isAuthentic({ binding }: ClientConnection, hello: SignedHello): boolean {
     const { client, signature } = hello;
-    if (signature === undefined || binding === undefined)
-      return signature === undefined && !needsSignedHello(client);
     const message = statementOfHello(hello, { fingerprint: this.#fingerprint, binding });
     return openEd25519().verify({ publicKey: fromDigest(identityOf(client)), message, signature });
   }
@@ -203,7 +183,7 @@ export class ClientHellos {
   }
 
   /** Closes other connections if that makes room for this client. Returns the refusal if there is no room. */
-  #makeRoom(connection: ClientConnection, { client, signature }: Hello): Refusal | null {
+  #makeRoom(connection: ClientConnection, client: ClientId): Refusal | null {
     const { registry, limits } = this.#parts;
     if (connection.clients.size >= CLIENTS_PER_CONNECTION_MAX)
       return refusalAtLimit(client, ConnectionLimit.ClientsPerConnection, CLIENTS_PER_CONNECTION_MAX);
@@ -212,7 +192,7 @@ export class ClientHellos {
       if (refusal === null) return null;
       const displaced =
         registry.oldestAnonymous(connection) ??
-        (signature && registry.beyondShare(client, connection, limits.connectionsPerClientMax));
+        registry.beyondShare(client, connection, limits.connectionsPerClientMax);
       if (displaced === undefined) return refusal;
       displaced.close("crowded");
     }

@@ -2,7 +2,7 @@ import type { TLSSocket, TlsOptions } from "node:tls";
 import { TRANSFER_PROTOCOL } from "@destiny/client/attachments/transfer-messages";
 import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
-import { CLIENT_PROTOCOLS, FOLLOWING_PROTOCOLS } from "@destiny/client/links/client-protocols";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { errorText } from "@destiny/core/kernel/thrown";
@@ -20,7 +20,6 @@ import {
   DEFAULT_CLIENT_LIMITS,
   EXPORT_PROTOCOL,
 } from "./options.ts";
-import { OldCrowd } from "./released/old-crowd.ts";
 
 /** Takes a client's connection. It calls `admitted` after a valid hello. */
 type Receiver = (socket: TLSSocket, admitted: () => void) => void;
@@ -32,10 +31,9 @@ type Receiver = (socket: TLSSocket, admitted: () => void) => void;
  * as that server opens.
  */
 export class ClientPort {
-  readonly oldCrowd: OldCrowd = new OldCrowd();
   readonly #options: ClientPortOptions;
   readonly #limits: ClientLimits;
-  readonly #epochs: EpochServer | undefined;
+  readonly #epochs: EpochServer;
   /**
    * The connections that wait for a server, each with the function that hands it to the server. They count
    * against the limit of pending connections.
@@ -48,8 +46,7 @@ export class ClientPort {
   private constructor(options: ClientPortOptions) {
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
-    this.#epochs =
-      options.epochs && new EpochServer(options.epochs, this.#limits, (fault) => this.#report(fault));
+    this.#epochs = new EpochServer(options.epochs, this.#limits, (fault) => this.#report(fault));
   }
 
   /**
@@ -68,12 +65,12 @@ export class ClientPort {
 
   /** The newest epoch that this machine knows. */
   get epoch(): number {
-    return this.#options.epochs?.handovers().length ?? 0;
+    return this.#options.epochs.handovers().length;
   }
 
   /** The handover that begins that epoch; undefined in epoch 0. */
   get handover(): Uint8Array | undefined {
-    return this.#options.epochs?.handovers().at(-1);
+    return this.#options.epochs.handovers().at(-1);
   }
 
   /**
@@ -92,12 +89,11 @@ export class ClientPort {
   }
 
   async #listen(): Promise<void> {
-    const { pendingMax, pendingPerAddressMax, handshakeTimeoutMillis } = this.#limits;
+    const { pendingMax, pendingPerAddressMax } = this.#limits;
     this.#listener = await openListener({
       listen: this.#options.listen,
       tls: tlsOptions(this.#options, this.#limits),
       limits: { ...DEFAULT_LIMITS, pendingMax, pendingPerAddressMax },
-      schedule: (socket, begin) => this.oldCrowd.schedule(socket, handshakeTimeoutMillis, begin),
       onSecure: (socket, admitted) => this.#onSecure(socket, admitted),
       onFault: (fault) => this.#report(faultOfListener(fault)),
     });
@@ -109,7 +105,7 @@ export class ClientPort {
     if (this.#closed || !ALL_PROTOCOLS.includes(protocol)) {
       socket.destroy();
       this.#report("handshake");
-    } else if (protocol === EPOCH_PROTOCOL) this.#epochs?.answer(socket);
+    } else if (protocol === EPOCH_PROTOCOL) this.#epochs.answer(socket);
     else if (protocol === BACKFILL_PROTOCOL)
       (this.#options.backfill ?? (() => socket.destroy()))(socket, admitted);
     else if (protocol === TRANSFER_PROTOCOL)
@@ -129,8 +125,7 @@ export class ClientPort {
       forget();
       if (!socket.destroyed) receiver(socket, admitted);
     });
-    if (FOLLOWING_PROTOCOLS.includes(socket.alpnProtocol || ""))
-      socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
+    if (socket.alpnProtocol === CLIENT_PROTOCOL) socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
   }
 
   #report(fault: ClientFault): void {
@@ -138,9 +133,14 @@ export class ClientPort {
   }
 }
 
-const PROTOCOLS_WITHOUT_EPOCHS = [EXPORT_PROTOCOL, BACKFILL_PROTOCOL, TRANSFER_PROTOCOL, ...CLIENT_PROTOCOLS];
 /** The ALPN protocols in the order of preference. */
-const ALL_PROTOCOLS = [EPOCH_PROTOCOL, ...FOLLOWING_PROTOCOLS, ...PROTOCOLS_WITHOUT_EPOCHS];
+const ALL_PROTOCOLS = [
+  EPOCH_PROTOCOL,
+  CLIENT_PROTOCOL,
+  EXPORT_PROTOCOL,
+  BACKFILL_PROTOCOL,
+  TRANSFER_PROTOCOL,
+];
 
 /**
  * TLS 1.3 only and no session tickets, as between replicas. Clients authenticate by signatures, not by
@@ -150,7 +150,7 @@ function tlsOptions(options: ClientPortOptions, limits: ClientLimits): TlsOption
   return {
     ...contextOptions(options),
     handshakeTimeout: limits.handshakeTimeoutMillis,
-    ALPNProtocols: options.epochs === undefined ? PROTOCOLS_WITHOUT_EPOCHS : ALL_PROTOCOLS,
+    ALPNProtocols: ALL_PROTOCOLS,
   };
 }
 
@@ -165,5 +165,6 @@ function openListener(options: Parameters<typeof Listener.open>[0]): Promise<Lis
 }
 
 function faultOfListener(fault: MeshFault): ClientFault {
+  if (fault === "version") return "old-library";
   return fault === "crowded" || fault === "deadline" ? fault : "handshake";
 }

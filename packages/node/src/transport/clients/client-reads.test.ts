@@ -1,8 +1,7 @@
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
-import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { decodeReadReply, ReadRefusal, type ReadRequest } from "@destiny/core/wire/clients/client-reads";
 import { bytes, digest } from "@destiny/testkit/wire/vectors";
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 import { ClientReads, UNREAD_BYTES_MAX } from "./client-reads.ts";
 
 const REQUEST: ReadRequest = {
@@ -15,34 +14,30 @@ const REQUEST: ReadRequest = {
 };
 const PAGE = { question: bytes(1, 1), answer: bytes(2, 2), certificate: bytes(3, 3) };
 
-function open(isSigned = true, isHistoryClosed = false) {
+function open(isSigned = true) {
   const waiting = new Set<ClientRead>();
   const outcomes: unknown[] = [];
   const connection = {
     backlogBytes: 0,
     send: (frame: Uint8Array) => void outcomes.push(decodeReadReply(frame)?.outcome),
   };
-  const link = { prove: vi.fn() };
-  const reads = new ClientReads(
-    {
-      isSigned: async () => isSigned,
-      open: (read) => void waiting.add(read),
-      cancel: (read) => void waiting.delete(read),
-    },
-    isHistoryClosed,
-  );
-  return { reads, waiting, outcomes, connection, link };
+  const reads = new ClientReads({
+    isSigned: async () => isSigned,
+    open: (read) => void waiting.add(read),
+    cancel: (read) => void waiting.delete(read),
+  });
+  return { reads, waiting, outcomes, connection };
 }
 
-test("a request with a bad signature reaches no replica and proves no connection", async () => {
-  const { reads, waiting, outcomes, connection, link } = open(false);
-  await reads.receive(connection, REQUEST, link);
-  expect([waiting.size, outcomes, link.prove.mock.calls]).toEqual([0, [ReadRefusal.Malformed], []]);
+test("a request with a bad signature reaches no replica", async () => {
+  const { reads, waiting, outcomes, connection } = open(false);
+  await reads.receive(connection, REQUEST);
+  expect([waiting.size, outcomes]).toEqual([0, [ReadRefusal.Malformed]]);
 });
 
 test("a client that does not read its replies gets no further answers", async () => {
-  const { reads, waiting, outcomes, connection, link } = open();
-  for (const id of [1, 2]) await reads.receive(connection, { ...REQUEST, id }, link);
+  const { reads, waiting, outcomes, connection } = open();
+  for (const id of [1, 2]) await reads.receive(connection, { ...REQUEST, id });
   for (const read of waiting) {
     read.reply(PAGE);
     connection.backlogBytes = UNREAD_BYTES_MAX + 1;
@@ -51,32 +46,12 @@ test("a client that does not read its replies gets no further answers", async ()
 });
 
 test("a cancellation and the end of the connection free the replica, also during the check of the signature", async () => {
-  const { reads, waiting, connection, link } = open();
-  for (const id of [7, 7, 8]) await reads.receive(connection, { ...REQUEST, id }, link);
-  await reads.receive(connection, { ...REQUEST, type: "cancel" }, link);
+  const { reads, waiting, connection } = open();
+  for (const id of [7, 7, 8]) await reads.receive(connection, { ...REQUEST, id });
+  await reads.receive(connection, { ...REQUEST, type: "cancel" });
   expect(waiting.size).toBe(1);
-  const checking = reads.receive(connection, REQUEST, link);
+  const checking = reads.receive(connection, REQUEST);
   reads.forget(connection);
   await checking;
   expect(waiting.size).toBe(0);
 });
-
-test.each([ReadTopic.Unanimous, ReadTopic.Live])(
-  "a copied read of topic %i runs no query after an unsigned hello",
-  async (topic) => {
-    const { reads, waiting, outcomes, connection, link } = open();
-    await reads.receive(connection, { ...REQUEST, topic }, link, false);
-    expect([waiting.size, outcomes]).toEqual([0, [ReadRefusal.Forbidden]]);
-    await reads.receive(connection, { ...REQUEST, topic }, link, true);
-    expect(waiting.size).toBe(1);
-  },
-);
-
-test.each([true, false])(
-  "a read of the history needs a signed hello only if it is closed: %s",
-  async (isClosed) => {
-    const { reads, outcomes, connection, link } = open(true, isClosed);
-    await reads.receive(connection, { ...REQUEST, topic: ReadTopic.History }, link);
-    expect(outcomes).toEqual(isClosed ? [ReadRefusal.Forbidden] : []);
-  },
-);

@@ -1,5 +1,5 @@
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
-import { HISTORY_TOPICS, ReadTopic, staysOpen } from "@destiny/core/replica/base/read-source";
+import { ReadTopic, staysOpen } from "@destiny/core/replica/base/read-source";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
 import {
   encodeReadReply,
@@ -8,7 +8,7 @@ import {
   type ReadRequest,
 } from "@destiny/core/wire/clients/client-reads";
 import type { ClientConnection } from "./client-connection.ts";
-import type { ClientLink, ReadHandler } from "./options.ts";
+import type { ReadHandler } from "./options.ts";
 
 /**
  * A connection with more unread bytes gets `Busy` in place of an answer, so a slow reader cannot pile up
@@ -17,12 +17,6 @@ import type { ClientLink, ReadHandler } from "./options.ts";
 export const UNREAD_BYTES_MAX = 4_194_304;
 /** The same for reads without a slot: the pages of a long range are answered together. */
 const UNREAD_PAGES_BYTES_MAX = 11_534_336;
-
-/**
- * These reads run queries as their client, so a copy of one would give ever newer results. No library sends
- * them after an unsigned hello.
- */
-const QUERY_TOPICS: ReadonlySet<number> = new Set([ReadTopic.Unanimous, ReadTopic.Live, ReadTopic.Push]);
 
 type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
 
@@ -33,24 +27,16 @@ type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
 export class ClientReads {
   readonly #handler: ReadHandler | undefined;
   readonly #openReads = new Map<Connection, Map<string, ClientRead>>();
-  /** The topics that need a signed hello. */
-  readonly #provenTopics: ReadonlySet<number>;
 
-  constructor(handler: ReadHandler | undefined, isHistoryClosed = false) {
-    this.#provenTopics = isHistoryClosed ? new Set([...QUERY_TOPICS, ...HISTORY_TOPICS]) : QUERY_TOPICS;
+  constructor(handler: ReadHandler | undefined) {
     this.#handler = handler;
   }
 
   /**
    * Handles a message of a client that has said hello on the connection. Resolves when the signature is
-   * checked. `isProven` says whether the client has signed that hello.
+   * checked.
    */
-  async receive(
-    connection: Connection,
-    message: ReadMessage,
-    link: ClientLink,
-    isProven = false,
-  ): Promise<void> {
+  async receive(connection: Connection, message: ReadMessage): Promise<void> {
     const name = `${message.client}${message.id}`;
     const reads = this.#openReads.get(connection) ?? new Map<string, ClientRead>();
     this.#openReads.set(connection, reads);
@@ -65,10 +51,8 @@ export class ClientReads {
     });
     reads.set(name, read);
     if (this.#handler === undefined) return read.reply(ReadRefusal.Unsupported);
-    if (!isProven && this.#provenTopics.has(message.topic)) return read.reply(ReadRefusal.Forbidden);
     if (!(await this.#handler.isSigned(message))) return read.reply(ReadRefusal.Malformed);
     if (reads.get(name) !== read) return;
-    link.prove();
     this.#handler.open(read);
   }
 

@@ -1,7 +1,6 @@
 import { userIdOf } from "@destiny/core/wire/clients/user-id";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
-import { Credential } from "./client-access.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { ClientRegistry } from "./client-registry.ts";
 
@@ -17,9 +16,7 @@ function open(keys: readonly string[]) {
   const accesses = keys.map((key) => {
     const connection = connectionOf(key);
     registry.addConnection(connection);
-    const access = registry.add(key, connection);
-    registry.raise(access, Credential.SignedHello);
-    return access;
+    return registry.add(key, connection);
   });
   return { accesses, displacedBy: (key: string) => registry.beyondShare(key, connectionOf(key), 4)?.source };
 }

@@ -1,5 +1,9 @@
 import { once } from "node:events";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
+import { decodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { bindingOf } from "@destiny/client/links/open-tls";
+import { decodeNotice, isHeartbeat } from "@destiny/core/wire/clients/client-link";
 import {
   type ClientMessage,
   decodeReplicaMessage,
@@ -8,19 +12,29 @@ import {
 } from "@destiny/core/wire/clients/client-protocol";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import { Request } from "@destiny/core/wire/clients/request";
+import { encodeSignedHello } from "@destiny/core/wire/clients/signed-hello";
 import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { AssignRequest } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { CLUSTER, FIRST_EPOCH, numberedClient } from "@destiny/testkit/client/numbered-clients";
 import { until } from "@destiny/testkit/node/mesh-test-bed";
 import { afterEach, beforeAll, expect, test } from "vitest";
 import { createReplicaCertificate, type ReplicaCertificate } from "../../identity/certificates.ts";
 import { ClientServer } from "./client-server.ts";
-import type { ClientFault, ClientLimits, ClientLink, ClientServerOptions } from "./options.ts";
+import type { ClientFault, ClientLimits, ClientPortOptions, ClientServerOptions } from "./options.ts";
 
-const CLUSTER = "c".repeat(32);
-const ALICE = "a".repeat(32);
-const BOB = "b".repeat(32);
+const [ALICE, BOB, CAROL, DAVE] = [0, 1, 2, 3].map((number) => numberedClient(number).client) as [
+  string,
+  string,
+  string,
+  string,
+];
+const OF_OTHER_CLUSTER = encodeSignedHello({
+  cluster: "d".repeat(32),
+  client: ALICE,
+  signature: new Uint8Array(64),
+});
 
 let certificate: ReplicaCertificate;
 let closing: (() => Promise<void> | void)[] = [];
@@ -36,17 +50,17 @@ afterEach(async () => {
 interface Bed {
   readonly server: ClientServer;
   readonly faults: ClientFault[];
-  readonly submitted: { readonly request: Request; readonly link: ClientLink }[];
+  readonly submitted: Request[];
   readonly assigned: AssignRequest[];
 }
 
 async function open(
   limits: Partial<ClientLimits> = {},
-  overrides: Partial<ClientServerOptions> = {},
+  overrides: Partial<ClientServerOptions & ClientPortOptions> = {},
 ): Promise<Bed> {
   const bed = {
     faults: [] as ClientFault[],
-    submitted: [] as Bed["submitted"][number][],
+    submitted: [] as Request[],
     assigned: [] as AssignRequest[],
   };
   const server = await ClientServer.open({
@@ -56,10 +70,11 @@ async function open(
     certPem: certificate.certPem,
     keyPem: certificate.keyPem,
     limits,
+    epochs: FIRST_EPOCH,
     coordinatorOf: () => 2,
     noticeFor: (client) => ({ client, latest: 100, assigns: true, crowded: false }),
     admits: (client) => client !== BOB,
-    onSubmit: (request, link) => void bed.submitted.push({ request, link }),
+    onSubmit: (request) => bed.submitted.push(request) > 0,
     onAssign: (assign) => void bed.assigned.push(assign),
     report: (fault) => void bed.faults.push(fault),
     ...overrides,
@@ -72,17 +87,22 @@ async function open(
 class Guest {
   readonly socket: TLSSocket;
   readonly messages: ReplicaMessage[] = [];
+  readonly secured: Promise<void>;
   closed = false;
 
   constructor(bed: Bed, options: ConnectionOptions = {}) {
-    const parser = new FrameParser(1 << 22, (frame) => void this.messages.push(decodeReplicaMessage(frame)));
+    const parser = new FrameParser(1 << 22, (frame) => {
+      if (!isHeartbeat(frame) && (decodeNotice(frame) ?? decodeEpochNotice(frame)) === null)
+        this.messages.push(decodeReplicaMessage(frame));
+    });
     this.socket = connect({
       host: "127.0.0.1",
       port: bed.server.port,
       rejectUnauthorized: false,
-      ALPNProtocols: ["destiny-client/1"],
+      ALPNProtocols: [CLIENT_PROTOCOL],
       ...options,
     });
+    this.secured = new Promise((resolve) => this.socket.once("secureConnect", resolve));
     this.socket.on("error", () => undefined);
     this.socket.on("data", (chunk: Buffer) => void parser.push(Uint8Array.from(chunk)));
     this.socket.on("close", () => {
@@ -95,23 +115,19 @@ class Guest {
     this.socket.write(encodeFrame(encodeClientMessage(message)));
   }
 
-  hello(client: string = ALICE, cluster: string = CLUSTER): this {
-    this.say({ type: "hello", cluster, client });
+  /** Sends the signed hello of the client with this number, once the connection is secure. */
+  hello(number = 0): this {
+    const { signHello } = numberedClient(number);
+    void this.secured.then(() => {
+      const channel = { fingerprint: certificate.fingerprint, binding: bindingOf(this.socket) };
+      this.socket.write(encodeFrame(signHello(channel)));
+    });
     return this;
   }
 
   async welcome(): Promise<this> {
     await until(() => this.messages.length > 0);
     expect(this.messages[0]).toEqual({ type: "welcome", replica: 1, coordinator: 2 });
-    return this;
-  }
-
-  /** Sends a request with timestamp 1, whose signature counts as valid. */
-  async sign({ submitted }: Bed): Promise<this> {
-    const before = submitted.length;
-    this.say({ type: "submit", request: request(1) });
-    await until(() => submitted.length > before);
-    submitted[before]?.link.prove();
     return this;
   }
 
@@ -128,19 +144,17 @@ function request(timestamp: number, bytes = 10, client: string = ALICE): Request
 
 test("a connection serves several clients, but only those that sent a hello on it", async () => {
   const bed = await open();
-  const carol = "c".repeat(32);
-  const guest = await new Guest(bed).hello().hello(carol).welcome();
+  const guest = await new Guest(bed).hello().hello(2).welcome();
   await until(() => guest.messages.length === 2);
   guest.say({ type: "submit", request: request(1) });
-  guest.say({ type: "submit", request: request(1, 10, carol) });
+  guest.say({ type: "submit", request: request(1, 10, CAROL) });
   await until(() => bed.submitted.length === 2);
   expect(bed.server.statistics()).toMatchObject({ accepted: 1, clients: 2 });
-  for (const { link } of bed.submitted) link.prove();
-  for (const client of [ALICE, carol]) {
+  for (const client of [ALICE, CAROL]) {
     bed.server.send(client, { type: "plain", client, timestamp: 1, seq: 1, entry: 0, results: [] });
   }
   await until(() => guest.messages.length === 4);
-  guest.say({ type: "submit", request: request(3, 10, "d".repeat(32)) });
+  guest.say({ type: "submit", request: request(3, 10, DAVE) });
   await guest.refused(RefusalCode.Malformed);
   expect(bed.faults).toEqual(["impostor"]);
   await until(() => bed.server.statistics().clients === 0);
@@ -155,7 +169,7 @@ test("hello, welcome, a request, an assignment and a reply", async () => {
     assign: new AssignRequest({ client: ALICE, coordinator: 0, nonce: 3, signature: new Uint8Array(64) }),
   });
   await until(() => bed.assigned.length === 1);
-  expect(bed.submitted[0]?.request).toMatchObject({ client: ALICE, timestamp: 7, valid: null });
+  expect(bed.submitted[0]).toMatchObject({ client: ALICE, timestamp: 7, valid: null });
   expect(bed.assigned[0]).toMatchObject({ coordinator: 0, nonce: 3 });
   const reply = {
     type: "plain",
@@ -165,7 +179,6 @@ test("hello, welcome, a request, an assignment and a reply", async () => {
     entry: 0,
     results: [Uint8Array.of(0, 1)],
   } as const;
-  bed.submitted[0]?.link.prove();
   bed.server.send(BOB, reply);
   bed.server.send(ALICE, reply);
   await until(() => guest.messages.length === 2);
@@ -175,7 +188,7 @@ test("hello, welcome, a request, an assignment and a reply", async () => {
     clients: 1,
     accepted: 1,
     framesIn: 3,
-    framesOut: 2,
+    framesOut: 5,
   });
   expect(bed.faults).toEqual([]);
 });
@@ -183,8 +196,8 @@ test("hello, welcome, a request, an assignment and a reply", async () => {
 test("the replica learns when a client's last connection has closed", async () => {
   const left: string[] = [];
   const bed = await open({}, { onLeft: (client) => void left.push(client) });
-  const first = await new Guest(bed).hello().sign(bed);
-  const second = await new Guest(bed).hello().sign(bed);
+  const first = await new Guest(bed).hello().welcome();
+  const second = await new Guest(bed).hello().welcome();
   first.socket.destroy();
   await until(() => bed.server.statistics().connections === 1);
   expect(left).toEqual([]);
@@ -199,28 +212,23 @@ test("a request keeps no more memory alive than its own", async () => {
   for (let i = 1; i <= 20; i += 1) guest.say({ type: "submit", request: request(i) });
   guest.socket.uncork();
   await until(() => bed.submitted.length === 20);
-  for (const { request: held } of bed.submitted) expect(held.bytes.buffer.byteLength).toBeLessThan(200);
-});
-
-test("names without proof do not fill the server", async () => {
-  const bed = await open({ connectionsMax: 2 });
-  const honest = await new Guest(bed).hello().welcome();
-  honest.say({ type: "submit", request: request(1) });
-  await until(() => bed.submitted.length === 1);
-  bed.submitted[0]?.link.prove();
-  const squatter = await new Guest(bed).hello("x".repeat(32)).welcome();
-  const next = await new Guest(bed).hello("y".repeat(32)).welcome();
-  await until(() => squatter.closed);
-  next.say({ type: "submit", request: request(1, 10, "y".repeat(32)) });
-  await until(() => bed.submitted.length === 2);
-  bed.submitted[1]?.link.prove();
-  await new Guest(bed).hello("z".repeat(32)).refused(RefusalCode.Busy);
-  expect(honest.closed || next.closed).toBe(false);
+  for (const held of bed.submitted) expect(held.bytes.buffer.byteLength).toBeLessThan(200);
 });
 
 test.each<[string, (guest: Guest) => void, number, ClientFault]>([
-  ["another cluster", (guest) => guest.hello(ALICE, "d".repeat(32)), RefusalCode.Malformed, "cluster"],
-  ["a client that is not admitted", (guest) => guest.hello(BOB), RefusalCode.NotAdmitted, "not-admitted"],
+  [
+    "another cluster",
+    (guest) => guest.socket.write(encodeFrame(OF_OTHER_CLUSTER)),
+    RefusalCode.Malformed,
+    "cluster",
+  ],
+  ["a client that is not admitted", (guest) => guest.hello(1), RefusalCode.NotAdmitted, "not-admitted"],
+  [
+    "an unsigned hello",
+    (guest) => guest.say({ type: "hello", cluster: CLUSTER, client: ALICE }),
+    RefusalCode.NotAdmitted,
+    "old-library",
+  ],
   [
     "a request first",
     (guest) => guest.socket.write(encodeFrame(new Uint8Array(60))),
@@ -229,7 +237,7 @@ test.each<[string, (guest: Guest) => void, number, ClientFault]>([
   ],
   [
     "a long frame first",
-    (guest) => guest.socket.write(encodeFrame(new Uint8Array(99))),
+    (guest) => guest.socket.write(encodeFrame(new Uint8Array(9_999))),
     RefusalCode.Malformed,
     "frame-length",
   ],
@@ -298,7 +306,7 @@ test("the server stops reading at the limit of pending requests, and resumes whe
     {
       onSubmit: () => {
         count += 1;
-        return new Promise<void>((resolve) => release.push(resolve));
+        return new Promise<boolean>((resolve) => release.push(() => resolve(true)));
       },
     },
   );
@@ -320,7 +328,6 @@ test("the server stops reading at the limit of pending requests, and resumes whe
 test("the client with the most unread replies is dropped when too many wait in all", async () => {
   const bed = await open({ backlogBytesTotalMax: 2_000_000 });
   const guest = await new Guest(bed).hello().welcome();
-  await guest.sign(bed);
   guest.socket.pause();
   const results = [new Uint8Array(200_000)];
   for (let i = 0; i < 200 && bed.faults.length === 0; i += 1) {
@@ -334,12 +341,11 @@ test("the client with the most unread replies is dropped when too many wait in a
 test("stalled readers and endless frames are closed by the clock", async () => {
   const bed = await open({ stallTimeoutMillis: 200, frameTimeoutMillis: 200 });
   const deaf = await new Guest(bed).hello().welcome();
-  await deaf.sign(bed);
   deaf.socket.pause();
   const results = [new Uint8Array(3_000_000)];
   for (let i = 0; i < 4; i += 1)
     bed.server.send(ALICE, { type: "plain", client: ALICE, timestamp: 1, seq: i, entry: 0, results });
-  const slow = await new Guest(bed).hello("s".repeat(32)).welcome();
+  const slow = await new Guest(bed).hello(2).welcome();
   slow.socket.write(Uint8Array.of(100, 0, 0, 0, 1));
   await until(() => bed.faults.length === 2);
   expect(bed.faults.toSorted()).toEqual(["slow-frame", "stalled"]);
@@ -359,6 +365,13 @@ test("TLS 1.2 and other protocols are refused", async () => {
   const none = new Guest(bed, { ALPNProtocols: [] });
   await until(() => old.closed && mesh.closed && none.closed);
   expect(bed.faults).toEqual(["handshake", "handshake", "handshake"]);
+});
+
+test("a library that offers only old handshakes is refused, and counted as old", async () => {
+  const bed = await open();
+  const old = new Guest(bed, { ALPNProtocols: ["destiny-client/6", "destiny-client/1"] });
+  await until(() => old.closed && bed.faults.length > 0);
+  expect(bed.faults).toEqual(["old-library"]);
 });
 
 test("the server resumes no TLS session", async () => {

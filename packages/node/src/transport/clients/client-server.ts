@@ -1,13 +1,9 @@
 import type { TLSSocket } from "node:tls";
 import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
-import { BULK_BYTES_MIN } from "@destiny/core/kernel/flow";
+import { refusalAsUnsigned } from "@destiny/client/links/connection-limits";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT, isHeartbeat, type Notice } from "@destiny/core/wire/clients/client-link";
-import {
-  type ClientMessage,
-  decodeClientMessage,
-  type Inquiry,
-} from "@destiny/core/wire/clients/client-protocol";
+import { type ClientMessage, decodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { decodeReadMessage, isReadMessage, type ReadMessage } from "@destiny/core/wire/clients/client-reads";
 import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
@@ -15,9 +11,9 @@ import { decodeSignedHello, isSignedHello } from "@destiny/core/wire/clients/sig
 import type { AssignRequest } from "@destiny/core/wire/peers/messages";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { MaybePromise } from "@destiny/system/time/maybe-promise";
+import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import { runningMillis } from "@destiny/system/time/running-time";
-import { type ClientAccess, Credential } from "./client-access.ts";
+import type { ClientAccess } from "./client-access.ts";
 import { ClientConnection, type ConnectionOwner, TOO_LONG } from "./client-connection.ts";
 import { ClientHellos } from "./client-hellos.ts";
 import { ClientPort } from "./client-port.ts";
@@ -28,7 +24,7 @@ import { InputBudgets } from "./input-budgets.ts";
 import {
   type ClientFault,
   type ClientLimits,
-  type ClientLink,
+  type ClientPortOptions,
   type ClientServerOptions,
   type ClientServerStatistics,
   DEFAULT_CLIENT_LIMITS,
@@ -68,16 +64,17 @@ export class ClientServer {
   #backlogBytes = 0;
   #closed = false;
 
-  private constructor(options: ClientServerOptions, port: ClientPort, ownsPort: boolean) {
+  /** Starts to serve the machine's newest epoch. The port outlives the server, unless the server `ownsPort`. */
+  constructor(options: ClientServerOptions, port: ClientPort, ownsPort = false) {
     this.#port = port;
     this.#ownsPort = ownsPort;
     this.#registry = new ClientRegistry(options.callerOf);
     this.#epoch = port.epoch;
     this.#options = options;
     this.#limits = { ...DEFAULT_CLIENT_LIMITS, ...options.limits };
-    this.#reads = new ClientReads(options.reads, options.isHistoryClosed);
+    this.#reads = new ClientReads(options.reads);
     this.#budgets = new InputBudgets(this.#limits);
-    this.#sender = new ClientSender(options, this.#limits, this.#registry);
+    this.#sender = new ClientSender(options, this.#registry);
     this.#hellos = new ClientHellos({
       options,
       limits: this.#limits,
@@ -89,9 +86,8 @@ export class ClientServer {
       traffic: newTraffic(),
       onFrame: (connection, frame) => this.#onFrame(connection, frame),
       onRead: (connection, bytes, pendingBytes) => {
-        const { frames, turns } = this.#budgets.of(connection);
-        frames.reserve(connection, pendingBytes);
-        if (this.#registry.has(connection)) turns.spend(connection, bytes);
+        this.#budgets.frames.reserve(connection, pendingBytes);
+        if (this.#registry.has(connection)) this.#budgets.turnsOf(connection).spend(connection, bytes);
       },
       onBacklog: (bytes) => this.#onBacklog(bytes),
       onClosed: (connection, fault) => this.#onClosed(connection, fault),
@@ -99,17 +95,14 @@ export class ClientServer {
     };
     this.#sweepTimer = setInterval(() => {
       this.#closeOverdue();
-      this.#sender.sweep();
+      this.#sender.tellFloors();
     }, SWEEP_MILLIS);
     port.serve((socket, admitted) => this.#onSecure(socket, admitted));
   }
 
-  /**
-   * Starts to serve the machine's newest epoch, on a port that outlives the server or else on a port of its
-   * own. Throws `ConfigurationError` if the key, the certificate or the port is unusable.
-   */
-  static async open(options: ClientServerOptions, port?: ClientPort): Promise<ClientServer> {
-    return new ClientServer(options, port ?? (await ClientPort.open(options)), port === undefined);
+  /** Opens a server with a port of its own. Throws `ConfigurationError` like `ClientPort.open`. */
+  static async open(options: ClientServerOptions & ClientPortOptions): Promise<ClientServer> {
+    return new ClientServer(options, await ClientPort.open(options), true);
   }
 
   /** The port that we listen on. */
@@ -117,29 +110,21 @@ export class ClientServer {
     return this.#port.port;
   }
 
-  /** Sends a reply to the connections that have proved the client's key, or have sent its signed request. */
+  /** Sends a reply to the connections that have proved the client's key. */
   send(client: Digest, reply: Reply): void {
     this.#sender.send(client, reply);
   }
 
-  /** Sends a notice to those connections of its client that know the optional members. */
+  /** Sends a notice to all connections of its client. */
   notify(notice: Notice): void {
     this.#sender.notify(notice);
   }
 
-  /**
-   * Whether a client is connected through an older client library that does not follow epochs, and so keeps
-   * the keys of its first `client.json`.
-   */
-  hasOldLibrary(client: Digest): boolean {
-    return this.#registry.withoutEpochs.of(client) > 0;
-  }
-
   statistics(): ClientServerStatistics {
-    const { connections, named, oldClients } = this.#registry;
+    const { connections, named } = this.#registry;
     const { underWayBytes } = this.#budgets;
     const { accepted } = this.#hellos;
-    return { connections, clients: named.size, oldClients, underWayBytes, accepted, ...this.#owner.traffic };
+    return { connections, clients: named.size, underWayBytes, accepted, ...this.#owner.traffic };
   }
 
   /**
@@ -154,7 +139,7 @@ export class ClientServer {
     const { epoch, handover } = this.#port;
     const notice = encodeEpochNotice(epoch, handover);
     for (const connection of [...this.#connections]) {
-      if (epoch > this.#epoch && connection.followsEpochs) connection.endWith(notice);
+      if (epoch > this.#epoch) connection.endWith(notice);
       else connection.close();
     }
     if (this.#ownsPort) await this.#port.close();
@@ -167,19 +152,19 @@ export class ClientServer {
     }
     const connection = new ClientConnection(socket, this.#owner, admitted);
     this.#connections.add(connection);
-    if (connection.followsEpochs) connection.send(encodeEpochNotice(this.#epoch));
+    connection.send(encodeEpochNotice(this.#epoch));
   }
 
   #onFrame(connection: ClientConnection, frame: Uint8Array): void {
-    this.#budgets.releaseFrame(connection);
+    this.#budgets.frames.release(connection);
     if (frame === TOO_LONG) return refuse(connection, "frame-length");
-    if (connection.takesNotices && isHeartbeat(frame)) return this.#onHeartbeat(connection);
+    if (isHeartbeat(frame)) return this.#onHeartbeat(connection);
     if (isSignedHello(frame)) return this.#onSignedHello(connection, frame);
-    const isRead = connection.takesReads && isReadMessage(frame);
     const message = unlessMalformed(() =>
-      isRead ? decodeReadMessage(frame) : decodeClientMessage(frame, digestOf),
+      isReadMessage(frame) ? decodeReadMessage(frame) : decodeClientMessage(frame, digestOf),
     );
-    if (message?.type === "hello") return this.#hellos.onHello(connection, message);
+    if (message?.type === "hello")
+      return connection.refuse(refusalAsUnsigned(message.client, RefusalCode.NotAdmitted), "old-library");
     if (connection.clients.size === 0) return refuse(connection, "hello");
     if (message === null) return refuse(connection, "malformed");
     const access = this.#registry.on(connection).get(senderOf(message));
@@ -191,7 +176,6 @@ export class ClientServer {
 
   #onHeartbeat(connection: ClientConnection): void {
     if (connection.clients.size > 0) connection.send(HEARTBEAT);
-    else if (connection.binding === undefined) refuse(connection, "hello");
     else this.#hellos.onWaiting(connection);
   }
 
@@ -208,76 +192,31 @@ export class ClientServer {
       case "assign":
         return this.#onAssign(access, message.assign);
       case "inquire":
-        return this.#onInquiry(access, message.inquiry);
+        return this.#options.onInquire?.(message.inquiry);
       default:
-        return this.#reads.receive(access.connection, message, this.#linkOf(access), access.isProven);
+        return this.#reads.receive(access.connection, message);
     }
   }
 
-  #linkOf(access: ClientAccess): ClientLink {
-    return { prove: () => void this.#hellos.raise(access, Credential.Signature) };
-  }
-
   #onRequest(access: ClientAccess, request: Request): MaybePromise<void> {
-    const { onSubmit, noticeFor } = this.#options;
-    const prove = (): void => {
-      if (request.bytes.length <= BULK_BYTES_MIN) this.#timeOldLibrary(access, request.timestamp);
-      if (!access.isProven) this.#sender.allowReply(access, request);
-      if (access.credential >= Credential.NewRequest) return;
-      const notice = noticeFor(access.client);
-      this.#hellos.raise(
-        access,
-        request.timestamp > notice.latest ? Credential.NewRequest : Credential.Signature,
-      );
-      if (this.#sender.takesReports(access)) this.#sender.sendNotice(access, notice);
-    };
-    const reject = (): void => this.#sender.refuse(access, request.timestamp, RefusalCode.BadSignature);
-    return onSubmit(request, { prove, reject });
-  }
-
-  /** Called for a valid signature under a short request or an assignment. */
-  #timeOldLibrary({ connection, client, caller }: ClientAccess, timestamp: number): void {
-    if (connection.asksAtGate || !this.#registry.has(connection)) return;
-    const hasExecuted = (): boolean => this.#options.noticeFor(client).latest >= timestamp;
-    this.#port.oldCrowd.onSigned(connection, { caller, hasExecuted });
+    return andThen(this.#options.onSubmit(request), (isSigned) => {
+      if (!isSigned) this.#sender.refuse(access, request.timestamp, RefusalCode.BadSignature);
+    });
   }
 
   #onAssign(access: ClientAccess, assign: AssignRequest): MaybePromise<void> {
     // The replica ignores a stale nonce without a reply, so the client needs its latest timestamp.
-    const notice = this.#sender.noticeFor(access);
+    const notice = this.#options.noticeFor(access.client);
     if (assign.nonce <= notice.latest) this.#sender.sendNotice(access, notice);
-    const prove = (): void => {
-      this.#timeOldLibrary(access, assign.nonce);
-      this.#linkOf(access).prove();
-    };
-    return this.#options.onAssign(assign, { prove });
+    return this.#options.onAssign(assign);
   }
 
-  #onInquiry(access: ClientAccess, inquiry: Inquiry): MaybePromise<void> {
-    if (!access.connection.takesReports) return refuse(access.connection, "malformed");
-    if (!this.#sender.takesReports(access)) return this.#sender.askForRequests(access, inquiry);
-    if (access.isProven) return this.#options.onInquire?.(inquiry);
-    // A digest can be guessed, so the client must send the signed request to get its reply.
-    const notice = this.#sender.noticeFor(access);
-    const unsent = inquiry.requests.filter(
-      (each) => each.timestamp <= notice.latest && !access.hasSent(each),
-    );
-    if (unsent.length > 0)
-      this.#sender.sendNotice(access, { ...notice, passed: unsent.map(({ digest }) => digest) });
-    return this.#options.onInquire?.({
-      ...inquiry,
-      requests: inquiry.requests.filter((each) => !unsent.includes(each)),
-    });
-  }
-
-  /** Above the limit, closes the connections that may be strangers', and then those with the most bytes. */
+  /** Above the limit, closes the connections with the most bytes. */
   #onBacklog(bytes: number): void {
     this.#backlogBytes += bytes;
     const { backlogBytesTotalMax } = this.#limits;
     if (bytes <= 0 || this.#backlogBytes <= backlogBytesTotalMax) return;
-    const weightOf = ({ account, backlogBytes }: ClientConnection): number =>
-      backlogBytes + (account === undefined && backlogBytes > 0 ? this.#backlogBytes : 0);
-    for (const connection of [...this.#connections].sort((a, b) => weightOf(b) - weightOf(a))) {
+    for (const connection of [...this.#connections].sort((a, b) => b.backlogBytes - a.backlogBytes)) {
       // Frees an eighth of the limit, so that the next reply does not cause another sort.
       if (this.#backlogBytes <= backlogBytesTotalMax - backlogBytesTotalMax / 8) return;
       connection.close("slow-reader");
@@ -287,7 +226,6 @@ export class ClientServer {
   #onClosed(connection: ClientConnection, fault: ClientFault | undefined): void {
     this.#budgets.forget(connection);
     this.#reads.forget(connection);
-    this.#port.oldCrowd.forget(connection);
     this.#hellos.forget(connection);
     this.#registry.remove(connection);
     for (const client of connection.clients)
@@ -300,7 +238,7 @@ export class ClientServer {
     const now = runningMillis();
     const { frameTimeoutMillis, blockingFrameTimeoutMillis } = this.#limits;
     for (const connection of [...this.#connections]) {
-      const blocks = this.#budgets.of(connection).frames.blocksOthers(connection);
+      const blocks = this.#budgets.frames.blocksOthers(connection);
       const fault = connection.overdue(now, blocks ? blockingFrameTimeoutMillis : frameTimeoutMillis);
       if (fault === undefined) connection.beatIfPaused();
       else connection.close(fault);

@@ -1,17 +1,16 @@
 import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
-import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import type { Target } from "@destiny/client/links/open-socket";
 import { clientContext, openTls, type TlsAttempt } from "@destiny/client/links/open-tls";
 
 /**
  * Connects to a client port, and offers an ALPN protocol. The caller must compare the certificate's
- * fingerprint, and the chosen protocol: a version of Destiny that lacks `protocol` chooses another one.
+ * fingerprint.
  */
 export function dialClientPort(address: Target, protocol: string, attempt: TlsAttempt): Promise<TLSSocket> {
   const tls = {
     secureContext: clientContext(),
-    ALPNProtocols: [protocol, CLIENT_PROTOCOL],
+    ALPNProtocols: [protocol],
     rejectUnauthorized: false,
     ...(isIP(address.host) === 0 && { servername: address.host }),
   };

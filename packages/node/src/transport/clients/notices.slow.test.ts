@@ -37,7 +37,7 @@ beforeEach(async () => {
     coordinatorOf: () => 2,
     noticeFor: () => notice,
     admits: () => true,
-    onSubmit: () => undefined,
+    onSubmit: () => true,
     onAssign: () => undefined,
     report: (fault) => void faults.push(fault),
   });

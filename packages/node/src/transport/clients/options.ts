@@ -19,8 +19,6 @@ export interface ClientLimits {
   readonly clientsMax: number;
   /** Maximum number of connections of one client. */
   readonly connectionsPerClientMax: number;
-  /** A client with an unsigned hello gets the replies to this many of its last requests on a connection. */
-  readonly rememberedRequestsMax: number;
   /** Maximum number of connections that have not completed their hello. */
   readonly pendingMax: number;
   /** Like `pendingMax`, for each remote address. */
@@ -34,7 +32,7 @@ export interface ClientLimits {
   /** A connection is closed if it has replies to write and no write has completed for this long. */
   readonly stallTimeoutMillis: number;
   /**
-   * Number of sweeps (one per second) without data after which a client that uses heartbeats is disconnected.
+   * Number of sweeps (one per second) without data after which a client is disconnected.
    * Counting sweeps instead of time keeps a pause of this process from counting against the client.
    */
   readonly silentSweepsMax: number;
@@ -70,7 +68,6 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   connectionsMax: 16_384,
   clientsMax: 262_144,
   connectionsPerClientMax: 4,
-  rememberedRequestsMax: 64,
   pendingMax: 512,
   pendingPerAddressMax: 256,
   handshakeTimeoutMillis: 10_000,
@@ -94,9 +91,8 @@ export const DEFAULT_CLIENT_LIMITS: ClientLimits = {
  * cannot be decoded. `impostor`: a message names a client that has not said hello on this connection.
  * `slow-frame`: a frame was not completed in time. `slow-reader`: the total reply backlog is too large, and
  * this connection has the largest. `stalled`: the client reads no replies. `silent`: the client sends
- * nothing, not even heartbeats. `hello-signature`: a hello's signature is invalid, or is missing although the
- * session demands one. `old-library`: a hello is unsigned, and the operator refuses those. `old-crowd`: many
- * clients with libraries up to version 0.7.0 send further requests while theirs are late.
+ * nothing, not even heartbeats. `hello-signature`: a hello's signature is invalid. `old-library`: the client
+ * offers only other versions of the protocol, or its hello is unsigned.
  */
 export type ClientFault =
   | "crowded"
@@ -105,7 +101,6 @@ export type ClientFault =
   | "hello"
   | "hello-signature"
   | "old-library"
-  | "old-crowd"
   | "cluster"
   | "not-admitted"
   | "frame-length"
@@ -115,14 +110,6 @@ export type ClientFault =
   | "slow-reader"
   | "stalled"
   | "silent";
-
-/** The connection that a message came over. */
-export interface ClientLink {
-  /** Records that the message has a valid signature. Call it before the message is answered. */
-  prove(): void;
-  /** Records that a request's signature is invalid. */
-  reject?(): void;
-}
 
 /** ALPN name of the protocol in which an administrator gets an export. */
 export const EXPORT_PROTOCOL = "destiny-export/1";
@@ -165,11 +152,8 @@ export interface ClientPortOptions {
   readonly certPem: string;
   readonly keyPem: string;
   readonly limits?: Partial<ClientLimits>;
-  /**
-   * The source of the port's answers about epochs. Without a source, the port behaves like that of a version
-   * without epochs.
-   */
-  readonly epochs?: EpochSource | undefined;
+  /** The source of the port's answers about epochs. */
+  readonly epochs: EpochSource;
   /** Takes the connections that have chosen {@link BACKFILL_PROTOCOL}, also while no replica runs. */
   readonly backfill?: ((socket: TLSSocket, admitted: () => void) => void) | undefined;
   /** Likewise for the connections that carry attachments. */
@@ -179,7 +163,7 @@ export interface ClientPortOptions {
 }
 
 /** Options of the client server. */
-export interface ClientServerOptions extends ClientPortOptions {
+export interface ClientServerOptions extends Pick<ClientPortOptions, "certPem" | "limits" | "report"> {
   readonly replica: ReplicaId;
   readonly cluster: Digest;
   /** Returns the client's current coordinator, which is sent in the welcome. */
@@ -188,32 +172,22 @@ export interface ClientServerOptions extends ClientPortOptions {
   readonly noticeFor: (client: Digest) => Notice;
   /** Returns a notice's `latest` alone, which grants no permit. */
   readonly latestOf?: (client: Digest) => number;
-  /** Called when a connection has closed, for each of its clients that has shown a credential on no other. */
+  /** Called when a connection has closed, for each of its clients that has no other. */
   readonly onLeft?: (client: Digest) => void;
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
-  /** Absent below feature level 7. */
   readonly users?: UserGate | undefined;
-  /** Whether reads of the history need a signed hello, so that a copy of an auditor's read gives nothing. */
-  readonly isHistoryClosed?: boolean | undefined;
   /** Whether anybody can draw a key that is admitted. Shares then belong to addresses instead of keys. */
   readonly admitsAnyone?: boolean;
   /** The user of a certified key, or else the key. An organisation's users have one share together. */
   readonly callerOf?: (key: Digest) => Digest;
-  /** Which libraries need equal replies of f + 1 replicas: all, or those that do not follow epochs. */
-  readonly plainReplies?: "all" | "without-epochs" | undefined;
-  /** Whether unsigned hellos are refused. */
-  readonly refusesOldClients?: boolean | undefined;
-  /** Called when a valid signature of this key follows an unsigned hello. */
-  readonly onOldClient?: (key: Digest, source: string) => void;
   /**
-   * Handles a request from a client of the connection. The signature is not verified yet. If the request
-   * cannot be accepted or refused at once, returns a promise that settles when it is; until then the
-   * request's bytes count against `underWayBytesMax`.
+   * Verifies and handles a request from a client of the connection, and says whether its signature is valid. Until
+   * then the request's bytes count against `underWayBytesMax`.
    */
-  readonly onSubmit: (request: Request, from: ClientLink) => void | Promise<void>;
-  /** Handles a client's request for another coordinator. The signature is not verified yet. */
-  readonly onAssign: (assign: AssignRequest, from: ClientLink) => void | Promise<void>;
+  readonly onSubmit: (request: Request) => MaybePromise<boolean>;
+  /** Verifies and handles a client's request for another coordinator. */
+  readonly onAssign: (assign: AssignRequest) => MaybePromise<void>;
   /** Handles an inquiry after the requests that came before it. If absent, inquiries get no answer. */
   readonly onInquire?: (inquiry: Inquiry) => Promise<void>;
   /** Serves certified reads. If absent, such reads are refused. */
@@ -226,8 +200,6 @@ export interface ClientServerOptions extends ClientPortOptions {
 export interface ClientServerStatistics {
   readonly connections: number;
   readonly clients: number;
-  /** Connected clients whose libraries sign no hello. Versions up to 0.5.0 do not report it. */
-  readonly oldClients?: number;
   /** Bytes of requests whose check is under way. */
   readonly underWayBytes: number;
   readonly accepted: number;

@@ -2,14 +2,11 @@ import { randomBytes } from "node:crypto";
 import type { TLSSocket } from "node:tls";
 import { KEPT_LIMITS } from "@destiny/core/link/kept-messages";
 import { Lane, type Traffic, trafficOf } from "@destiny/core/link/traffic";
-import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { certify, framed, helloFrame, TestBed, until } from "@destiny/testkit/node/mesh-test-bed";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { encodeAck, encodeChunkStart, encodeKeeping, FLOW_FRAME_BYTES } from "./flow-frames.ts";
-import { HELLO_BYTES } from "./hello.ts";
 import { processLinks } from "./process-links.ts";
-import { FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, KEEPING_PROTOCOL } from "./tls.ts";
 
 const BULK: Traffic = { lane: Lane.Bulk, instance: 0, isSmall: false, names: [], duplicateOf: null };
 const VIEW_CHANGE = trafficOf(0, { kind: MessageKind.ViewChange }, 14_000, true);
@@ -21,8 +18,8 @@ beforeEach(() => {
 });
 afterEach(() => bed.close());
 
-function greet(protocol: string): TLSSocket {
-  const socket = bed.dial(0, certificates[1], { ALPNProtocols: [protocol] });
+function greet(): TLSSocket {
+  const socket = bed.dial(0, certificates[1]);
   socket.write(helloFrame(1));
   return socket;
 }
@@ -69,19 +66,6 @@ test("a vote after 2 MB of bulk for a paused peer arrives behind one window, wit
   expect(links.of(1)).toMatchObject({ receivedBytes: 2e6, incomingBytes: 0 });
 });
 
-test("an older peer gets whole frames in order, and no flow control", async () => {
-  const links = processLinks();
-  const zero = await bed.open(0, {}, { links });
-  const lengths: number[] = [];
-  const parser = new FrameParser(1e6, (frame) => lengths.push(frame.length));
-  greet(HEARTBEAT_PROTOCOL).on("data", (bytes: Buffer) => parser.push(bytes));
-  await until(() => links.of(1).isUp);
-  zero.mesh.send(1, new Uint8Array(500_000), BULK);
-  zero.mesh.send(1, new Uint8Array(3));
-  await until(() => lengths.length >= 3);
-  expect(lengths).toEqual([HELLO_BYTES, 500_000, 3]);
-});
-
 /** Returns a function that sends view changes, expects them to arrive, and gives the bytes on the connection. */
 async function viewChangeSender(limits: Parameters<TestBed["open"]>[1] = {}) {
   const zero = await bed.open(0, limits);
@@ -116,17 +100,6 @@ test("a view change that a full queue has dropped is sent whole the next time", 
   expect(await send([second, first, second])).toBeLessThan(91_000);
 });
 
-test("a peer that keeps no view changes gets each copy whole", async () => {
-  const zero = await bed.open(0);
-  const lengths: number[] = [];
-  const parser = new FrameParser(1e6, (frame) => lengths.push(frame.length));
-  greet(FLOW_PROTOCOL).on("data", (bytes: Buffer) => parser.push(bytes));
-  await until(() => lengths.includes(FLOW_FRAME_BYTES));
-  for (const bytes of [5_000, 5_000, 3]) zero.mesh.send(1, new Uint8Array(bytes), VIEW_CHANGE);
-  await until(() => lengths.includes(3));
-  expect(lengths.join()).toContain("5000,5000,3");
-});
-
 test.each([
   ["an index of no kept frame", [encodeKeeping({ keptIndex: 0 })]],
   ["an acknowledgement of no chunk", [encodeAck({ chunks: 0, arrivedAt: 0, heldMicros: 0, isBusy: false })]],
@@ -138,7 +111,7 @@ test.each([
   ["a chunk that lengthens its frame", [...chunk(5, 5), ...chunk(6, 0)]],
 ])("%s closes the link", async (_, frames) => {
   const zero = await bed.open(0);
-  greet(FLOW_PROTOCOL).write(Buffer.concat(frames.map(framed)));
+  greet().write(Buffer.concat(frames.map(framed)));
   await until(() => zero.faults.length > 0);
   expect([zero.faults, zero.links, zero.frames]).toEqual([[{ peer: 1, fault: "flow" }], ["+1", "-1"], []]);
 });
@@ -149,7 +122,7 @@ test("indexes of a kept frame deliver nothing while their sender is paused", asy
     if (lengths.push(length) === 2) zero.mesh.pause(from);
   };
   const zero = await bed.open(0, {}, { onFrame });
-  const socket = greet(KEEPING_PROTOCOL);
+  const socket = greet();
   const write = (frames: Uint8Array[]) => socket.write(Buffer.concat(frames.map((each) => framed(each))));
   write([encodeKeeping({ keptIndex: -1 }), new Uint8Array(1e6)]);
   await until(() => lengths.length === 1);

@@ -13,7 +13,7 @@ const pins = new Map([[fingerprint, peer]]);
 
 function socketWith(changes: Partial<AuthenticatedSocket>): AuthenticatedSocket {
   return {
-    alpnProtocol: "destiny/1",
+    alpnProtocol: "destiny/4",
     isSessionReused: () => false,
     getPeerX509Certificate: () => new X509Certificate(certPem),
     ...changes,
@@ -28,6 +28,7 @@ test("the fingerprint says who it is", () => {
 test.each([
   ["resumed", { isSessionReused: () => true }],
   ["handshake", { alpnProtocol: "h2" }],
+  ["handshake", { alpnProtocol: "destiny/3" }],
   ["handshake", { alpnProtocol: false }],
   ["certificate", { getPeerX509Certificate: (): X509Certificate | undefined => undefined }],
   ["certificate", { getPeerX509Certificate: () => new X509Certificate(other ?? "") }],

@@ -4,7 +4,7 @@ import { type Fingerprint, fingerprintOf } from "../../identity/fingerprint.ts";
 import { decodeHello, type Hello } from "./hello.ts";
 import type { MeshFault } from "./options.ts";
 import type { Peer } from "./peer.ts";
-import { PROTOCOLS } from "./tls.ts";
+import { PROTOCOL } from "./tls.ts";
 
 /** The parts of a TLS socket that identify the remote end after the handshake. */
 export type AuthenticatedSocket = Pick<
@@ -22,7 +22,7 @@ export function identify(
   pins: ReadonlyMap<Fingerprint, Peer>,
 ): Peer | MeshFault {
   if (socket.isSessionReused()) return "resumed";
-  if (!PROTOCOLS.includes(socket.alpnProtocol || "")) return "handshake";
+  if (socket.alpnProtocol !== PROTOCOL) return "handshake";
   const certificate = socket.getPeerX509Certificate();
   if (certificate === undefined) return "certificate";
   return pins.get(fingerprintOf(certificate)) ?? "certificate";

@@ -1,6 +1,5 @@
 import { Cable, certify, TestBed, until } from "@destiny/testkit/node/mesh-test-bed";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { HEARTBEAT_PROTOCOL } from "./tls.ts";
 
 const certificates = await certify(2);
 const HEARTBEATS = { heartbeatMillis: 30, silentHeartbeatsMax: 5, handshakeTimeoutMillis: 3_000 };
@@ -34,19 +33,6 @@ test("a link that is cut silently closes at both ends, and reopens when the netw
   cable.close();
 });
 
-test("an older replica gets no heartbeats, and its silence is no fault", async () => {
-  const zero = await bed.open(0, HEARTBEATS);
-  const old = await bed.greet(0, 1); // It offers destiny/1 alone.
-  let bytes = 0;
-  old.on("data", (chunk) => {
-    bytes += chunk.length;
-  });
-  await until(() => zero.mesh.linked(1) && bytes > 0);
-  const hello = bytes;
-  await pause(400);
-  expect([zero.links, bytes]).toEqual([["+1"], hello]);
-});
-
 test("a peer that we do not read from is not silent", async () => {
   const zero = await bed.open(0, HEARTBEATS);
   const one = await bed.open(1, HEARTBEATS);
@@ -54,11 +40,4 @@ test("a peer that we do not read from is not silent", async () => {
   zero.mesh.pause(1);
   await pause(400);
   expect([zero.links, one.links]).toEqual([["+1"], ["+0"]]);
-});
-
-test("heartbeats are agreed on where both ends know them", async () => {
-  await bed.open(0, HEARTBEATS);
-  const socket = bed.dial(0, certificates[1], { ALPNProtocols: ["destiny/1", HEARTBEAT_PROTOCOL] });
-  await new Promise((resolve) => socket.once("secureConnect", resolve));
-  expect(socket.alpnProtocol).toBe(HEARTBEAT_PROTOCOL);
 });

@@ -20,7 +20,6 @@ import { decodeHello, HELLO_BYTES } from "./hello.ts";
 import type { MeshFault, MeshLimits } from "./options.ts";
 import type { Peer } from "./peer.ts";
 import { SendQueue } from "./send-queue.ts";
-import { FLOW_PROTOCOL, KEEPING_PROTOCOL, PROTOCOL } from "./tls.ts";
 
 /**
  * Maximum bytes per socket write: small enough that a slow peer completes writes before the stall timeout,
@@ -67,21 +66,17 @@ export class Link {
   readonly #parser: FrameParser;
   readonly #queue: SendQueue;
   readonly #deadline: Countdown;
-  /** Whether both ends negotiated heartbeats. A heartbeat is a repeated hello frame. */
-  readonly #usesHeartbeats: boolean;
-  /** Null before the hello, and with an older peer, which gets all frames whole and in order. */
+  /** Null before the peer's hello, and after the close. */
   #scheduler: LinkScheduler<Uint8Array> | null = null;
   /** By lane. */
   readonly #assemblers: readonly [ChunkAssembler, ChunkAssembler];
   /** The chunk whose bytes are the next frame. */
   #chunkStart: ChunkStart | null = null;
-  /** Null with an older peer, which gets each copy whole. */
-  #keptByPeer: KeptMessages<Uint8Array> | null = null;
+  readonly #keptByPeer = new KeptMessages<Uint8Array>();
   readonly #keptHere = new KeptMessages<Uint8Array>();
   #keepsNextFrame = false;
   /** Whether the next write measures the round trip. */
   #isProbeDue = true;
-  #opened = false;
   #closed = false;
   readonly #writing = new TurnTask(Phase.Peers, () => this.#flush());
   #lingerTimer: NodeJS.Timeout | null = null;
@@ -107,7 +102,6 @@ export class Link {
     this.#limits = limits;
     this.#queue = new SendQueue(limits.backlogBytesMax);
     this.#parser = new FrameParser(HELLO_BYTES, this.#receive.bind(this));
-    this.#usesHeartbeats = socket.alpnProtocol !== PROTOCOL;
     this.#assemblers = [new ChunkAssembler(limits.frameBytesMax), new ChunkAssembler(limits.frameBytesMax)];
     this.#deadline = new Countdown(limits.handshakeTimeoutMillis, () => this.close("deadline"));
     socket.setNoDelay(true);
@@ -126,10 +120,7 @@ export class Link {
   /** Accepts the peer's hello: cancels the handshake deadline and allows frames of full size. */
   open(scheduler: LinkScheduler<Uint8Array>): void {
     this.#deadline.stop();
-    this.#opened = true;
     this.#parser.frameBytesMax = this.#limits.frameBytesMax;
-    if (this.#socket.alpnProtocol === KEEPING_PROTOCOL) this.#keptByPeer = new KeptMessages();
-    else if (this.#socket.alpnProtocol !== FLOW_PROTOCOL) return;
     this.#scheduler = scheduler;
     this.#writing.schedule();
   }
@@ -176,7 +167,7 @@ export class Link {
    * time, so that a pause of this process does not count against the peer.
    */
   beat(heartbeat: Uint8Array): boolean {
-    if (!this.#usesHeartbeats || !this.#opened) return false;
+    if (this.#scheduler === null) return false;
     this.#isProbeDue = true;
     if (!this.#hasWritten && this.#bytesInFlight === 0) this.send(heartbeat);
     this.#hasWritten = false;
@@ -204,7 +195,7 @@ export class Link {
   /** Returns false if the queue is full. Neither end keeps a dropped frame. */
   #queueUrgent(frame: Uint8Array, traffic: Traffic | null): boolean {
     const kept = this.#keptByPeer;
-    if (traffic?.kept === undefined || kept === null) return this.#queue.push(frame);
+    if (traffic?.kept === undefined) return this.#queue.push(frame);
     const keptIndex = kept.items.findIndex(
       (each) => each.length === frame.length && Buffer.compare(each, frame) === 0,
     );
@@ -227,18 +218,16 @@ export class Link {
 
   #receive(frame: Uint8Array): void {
     this.peer.statistics.framesIn += 1;
-    if (!this.#opened) return this.#owner.onHello(this, frame);
     const scheduler = this.#scheduler;
-    if (scheduler !== null) {
-      if (this.#chunkStart !== null) return this.#onChunkBytes(scheduler, this.#chunkStart, frame);
-      if (frame.length === FLOW_FRAME_BYTES && frame[0] === FLOW_FRAME_TAG)
-        return this.#onFlowFrame(scheduler, frame);
-    }
+    if (scheduler === null) return this.#owner.onHello(this, frame);
+    if (this.#chunkStart !== null) return this.#onChunkBytes(scheduler, this.#chunkStart, frame);
+    if (frame.length === FLOW_FRAME_BYTES && frame[0] === FLOW_FRAME_TAG)
+      return this.#onFlowFrame(scheduler, frame);
     // The frame may be a view into a larger buffer.
     if (this.#keepsNextFrame) this.#keptHere.add(frame.slice());
     this.#keepsNextFrame = false;
-    const isHeartbeat =
-      this.#usesHeartbeats && frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
+    // A heartbeat is a repeated hello.
+    const isHeartbeat = frame.length === HELLO_BYTES && decodeHello(frame) !== undefined;
     if (!isHeartbeat) this.#owner.onFrame(this.peer.id, frame);
   }
 

@@ -25,8 +25,6 @@ export interface ListenerOptions {
   readonly listen: { readonly host: string; readonly port: number };
   readonly tls: TlsOptions;
   readonly limits: MeshLimits;
-  /** May put off the TLS handshake of a new connection. */
-  readonly schedule?: (socket: Socket, begin: () => void) => void;
   readonly onSecure: (socket: TLSSocket, admitted: () => void) => void;
   readonly onFault: (fault: MeshFault) => void;
 }
@@ -45,13 +43,19 @@ export class Listener {
   readonly #pendingPerAddress = new Counts<string>();
   /** All connections, so that closing the listener closes them. */
   readonly #sockets = new Set<Socket>();
+  /** The sockets whose handshake fails because they offer only other versions of a protocol. */
+  readonly #ofOtherVersion = new WeakSet<TLSSocket>();
   #port = 0;
   #wasReached = false;
 
   private constructor(options: ListenerOptions) {
     this.#options = options;
-    const ALPNProtocols = [...((options.tls.ALPNProtocols ?? []) as string[]), PROBE_PROTOCOL];
-    this.#tlsServer = createTlsServer({ ...options.tls, ALPNProtocols }, (socket) => this.#onSecure(socket));
+    const { ALPNProtocols = [], ...tls } = options.tls;
+    const ALPNCallback = protocolChooser(
+      [...(ALPNProtocols as string[]), PROBE_PROTOCOL],
+      this.#ofOtherVersion,
+    );
+    this.#tlsServer = createTlsServer({ ...tls, ALPNCallback }, (socket) => this.#onSecure(socket));
     this.#tlsServer.on("tlsClientError", (error, socket) => this.#onTlsError(error, socket));
     this.#tcpServer = createServer((socket) => this.#onConnection(socket));
   }
@@ -91,7 +95,7 @@ export class Listener {
   }
 
   #onConnection(socket: Socket): void {
-    const { limits, onFault, schedule = (_, begin) => begin() } = this.#options;
+    const { limits, onFault } = this.#options;
     this.#wasReached = true;
     socket.on("error", () => undefined); // Close follows; without a listener the process would end.
     if (socket.remoteAddress === undefined) {
@@ -114,7 +118,7 @@ export class Listener {
       this.#sockets.delete(socket);
       this.#release(key, socket, address);
     });
-    schedule(socket, () => this.#tlsServer.emit("connection", socket));
+    this.#tlsServer.emit("connection", socket);
   }
 
   /** Closes the oldest pending connection of the address that has the most, if it has more than `count`. */
@@ -142,7 +146,8 @@ export class Listener {
    */
   #onTlsError(error: NodeJS.ErrnoException, socket: TLSSocket): void {
     socket.destroy();
-    this.#options.onFault(error.code === "ERR_TLS_HANDSHAKE_TIMEOUT" ? "deadline" : "handshake");
+    if (this.#ofOtherVersion.has(socket)) this.#options.onFault("version");
+    else this.#options.onFault(error.code === "ERR_TLS_HANDSHAKE_TIMEOUT" ? "deadline" : "handshake");
   }
 
   #release(key: string, socket: Socket, address: string): void {
@@ -150,6 +155,18 @@ export class Listener {
     this.#pending.delete(key);
     this.#pendingPerAddress.add(address, -1);
   }
+}
+
+/** Chooses the first own protocol that a socket offers. Notes a socket that has only other versions of one. */
+function protocolChooser(own: readonly string[], ofOtherVersion: WeakSet<TLSSocket>) {
+  const familyOf = (protocol: string): string | undefined => protocol.split("/")[0];
+  const families = new Set(own.map(familyOf));
+  return function (this: TLSSocket, { protocols }: { protocols: string[] }): string | undefined {
+    const chosen = own.find((each) => protocols.includes(each));
+    if (chosen === undefined && protocols.some((each) => families.has(familyOf(each))))
+      ofOtherVersion.add(this);
+    return chosen;
+  };
 }
 
 function connectionKeyOf(socket: Socket): string {

@@ -95,7 +95,7 @@ test("no link opens if another replica or a stranger answers at the dialled addr
       key: impostor?.keyPem,
       requestCert: true,
       rejectUnauthorized: false,
-      ALPNProtocols: ["destiny/1"],
+      ALPNProtocols: ["destiny/4"],
     });
     const sockets: Socket[] = [];
     server.on("connection", (socket) => sockets.push(socket));
@@ -249,7 +249,12 @@ test("the total is capped too, and live links do not count", async () => {
 });
 
 test("a peer that never reads costs a bounded queue, delays no other peer, and may reconnect", async () => {
-  const limits = { frameBytesMax: 1 << 20, backlogBytesMax: 4 << 20, stallTimeoutMillis: 400 };
+  const limits = {
+    frameBytesMax: 1 << 20,
+    backlogBytesMax: 4 << 20,
+    stallTimeoutMillis: 400,
+    heartbeatMillis: 600_000,
+  };
   const zero = await bed.open(0, limits);
   const lazy = await bed.greet(0, 1);
   lazy.pause();
@@ -270,8 +275,8 @@ test("a peer that never reads costs a bounded queue, delays no other peer, and m
   expect(zero.faults).toEqual([{ peer: 1, fault: "stalled" }]);
   expect(zero.mesh.backlogBytes(1)).toBe(0);
   const [toLazy] = zero.mesh.statistics();
-  const hello = 1;
-  expect((toLazy?.framesOut ?? 0) + (toLazy?.framesDropped ?? 0)).toBe(100 + 60 + hello);
+  const helloAndProbe = 2;
+  expect((toLazy?.framesOut ?? 0) + (toLazy?.framesDropped ?? 0)).toBe(100 + 60 + helloAndProbe);
   expect(zero.mesh.linked(2)).toBe(true);
 
   await bed.greet(0, 1);

@@ -61,8 +61,8 @@ export const DEFAULT_LIMITS: MeshLimits = {
  *
  * `crowded`: a cap on unauthenticated connections. `handshake`: not our TLS. `deadline`: too slow to
  * authenticate. `certificate`: not the pinned one. `resumed`: a session instead of a certificate.
- * `direction`: a lower id dialled us. `hello`: not a hello. `version`, `cluster`, `claim`: a hello of other
- * software, another cluster or another replica. `frame-length`: zero or above the limit. `stalled`: did not
+ * `direction`: a lower id dialled us. `hello`: not a hello. `version`: another version of the protocol.
+ * `cluster`, `claim`: a hello of another cluster or replica. `frame-length`: zero or above the limit. `stalled`: did not
  * read. `silent`: sent nothing, not even a heartbeat. `flow`: a chunk that does not fit its frame, an
  * acknowledgement of chunks that were not sent, or an index of no kept frame.
  */

@@ -10,15 +10,7 @@ import { errorText } from "@destiny/core/kernel/thrown";
 import type { MeshOptions } from "./options.ts";
 
 /** The ALPN name of the mesh protocol. Prevents mistaking another protocol's endpoint for a replica. */
-export const PROTOCOL = "destiny/1";
-/** The ALPN name of the mesh protocol with heartbeats. Older replicas only offer {@link PROTOCOL}. */
-export const HEARTBEAT_PROTOCOL = "destiny/2";
-/** The ALPN name of the mesh protocol with heartbeats, and with bulk in acknowledged chunks. */
-export const FLOW_PROTOCOL = "destiny/3";
-/** Like {@link FLOW_PROTOCOL}, and a view change is repeated by its index in `KeptMessages`. */
-export const KEEPING_PROTOCOL = "destiny/4";
-/** The ALPN protocols that a replica offers and accepts, in order of preference. */
-export const PROTOCOLS: readonly string[] = [KEEPING_PROTOCOL, FLOW_PROTOCOL, HEARTBEAT_PROTOCOL, PROTOCOL];
+export const PROTOCOL = "destiny/4";
 
 /** TLS 1.3 alone, AES-128-GCM first, no tickets, and no authority. */
 export function contextOptions(options: Pick<MeshOptions, "certPem" | "keyPem">): SecureContextOptions {
@@ -43,7 +35,7 @@ export function serverOptions(options: MeshOptions, handshakeTimeoutMillis: numb
     // `identify` authenticates the peer by fingerprint instead, so a wrong clock cannot prevent a link.
     rejectUnauthorized: false,
     handshakeTimeout: handshakeTimeoutMillis,
-    ALPNProtocols: [...PROTOCOLS],
+    ALPNProtocols: [PROTOCOL],
   };
 }
 
@@ -51,7 +43,7 @@ export function serverOptions(options: MeshOptions, handshakeTimeoutMillis: numb
 export function clientOptions(options: MeshOptions): ConnectionOptions {
   try {
     const secureContext = createSecureContext(contextOptions(options));
-    return { secureContext, rejectUnauthorized: false, ALPNProtocols: [...PROTOCOLS] };
+    return { secureContext, rejectUnauthorized: false, ALPNProtocols: [PROTOCOL] };
   } catch (error) {
     const reason = errorText(error);
     throw new ConfigurationError(

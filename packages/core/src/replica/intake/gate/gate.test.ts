@@ -310,13 +310,6 @@ test("questions that were withdrawn are no queue", () => {
   expect([gate.isContended, gate.hasQueue]).toEqual([true, false]);
 });
 
-test("the gate knows which clients ask for permits or return them", () => {
-  const stage = new Stage();
-  for (const client of names(3)) stage.enter(client);
-  stage.ask(["1"]).gate.withdraw("2");
-  expect(names(3).map((client) => stage.gate.hasAsked(client))).toEqual([false, true, true]);
-});
-
 test("unused permits cannot block a gate whose late request has gone elsewhere", () => {
   const stage = new Stage();
   stage.enter("late", 1, 10);

@@ -96,7 +96,6 @@ export class Gate {
     const session = this.#sessionOf(client);
     const line = isUrgent ? "urgent" : "asked";
     if (session.ask?.line !== line) this.#endAsk(session);
-    session.hasAsked = true;
     session.ask = { line, bytes, at: this.#now() };
     if (session.permit !== null || this.#hasRoom(line, session, bytes)) return this.#grant(session);
     this.#wait(line, session);
@@ -112,7 +111,6 @@ export class Gate {
   withdraw(client: ClientId, isRefused = false): void {
     const session = this.#sessions.get(client);
     if (session === undefined) return;
-    session.hasAsked = true;
     if (isRefused && session.ask !== null) this.#refusals.add(session.account);
     this.#endAsk(session);
     if (!this.#awaitsAssignment(session)) this.#endPermit(session);
@@ -191,11 +189,6 @@ export class Gate {
   /** Whether a signed request of the client waits for a place. */
   isWaiting(client: ClientId): boolean {
     return (this.#sessions.get(client)?.waiting.length ?? 0) > 0;
-  }
-
-  /** Whether the client has asked for a permit or returned one, since it last had nothing here. */
-  hasAsked(client: ClientId): boolean {
-    return this.#sessions.get(client)?.hasAsked === true;
   }
 
   /** The requests that clients have asked to sign. A stated size counts only up to that of real requests. */

@@ -14,7 +14,6 @@ export interface Session extends Owner {
   permit: Permit | null;
   /** When the client's assignment to this replica has arrived, while it waits to be ordered. */
   movingSince?: Micros | undefined;
-  hasAsked?: boolean;
   /** The signed requests without a place, in the order of their timestamps. */
   waiting: Request[];
   /** The requests that have passed. Those that wait for their account's debt have returned their place. */
