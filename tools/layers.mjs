@@ -109,7 +109,6 @@ export const servicePartMayImport = {
   versions: ["values", "interface", "storage", "plain-state", "collections", "calling"],
 };
 servicePartMayImport.defining = Object.keys(servicePartMayImport);
-servicePartMayImport["define-service"] = ["defining"];
 
 /** A folder of the node may import these folders of the node and no other. */
 export const nodeFolderMayImport = {

@@ -17,7 +17,6 @@ test("testService gives client() the id and name that it has in a cluster, and a
   const tested = testService(service, { names });
   expect(await tested.client("alice").who()).toEqual([ALICE, "acme"]);
   expect(await tested.client("bob").who()).toEqual([BOB, BOB]);
-  expect(await tested.as("bob").who()).toEqual(["bob", "bob"]);
   await tested.client("alice").repeat();
   await tested.client("bob").finish();
   tested.advance(200);

@@ -41,13 +41,13 @@ async function exportWithFewSlots(directory: string, keyFile: string): Promise<v
 test("one call starts a service for listed clients, status needs only client.json, and nothing stays", async () => {
   const before = childrenOf(process.pid);
   await using cluster = await startCluster({ program: NOTES_FILE, clients: ["alice", "bob"] });
-  const alice = await cluster.as("alice");
-  expect(await cluster.as("alice")).toBe(alice);
+  const alice = await cluster.client("alice");
+  expect(await cluster.client("alice")).toBe(alice);
   expect(await notes(alice).add({ text: "a", stars: 1, pinned: undefined })).toEqual({
     count: 1,
     by: testId("alice"),
   });
-  await expect(cluster.as("eve").then((eve) => notes(eve).all())).rejects.toMatchObject({
+  await expect(cluster.client("eve").then((eve) => notes(eve).all())).rejects.toMatchObject({
     code: "NOT_ADMITTED",
   });
   expect(await (await fetch(`${cluster.gateways[0]}/call`)).json()).toMatchObject({ name: "notes" });
@@ -85,7 +85,7 @@ test("one call starts a service for listed clients, status needs only client.jso
   await cluster.stop();
   expect(existsSync(dirname(cluster.directory))).toBe(false);
   expect(childrenOf(process.pid).filter((pid) => !before.includes(pid))).toEqual([]);
-  await expect(cluster.as("bob")).rejects.toMatchObject({ code: "CLOSED" });
+  await expect(cluster.client("bob")).rejects.toMatchObject({ code: "CLOSED" });
 });
 
 test("users need no set-up, and every kind of call needs its role", async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import type { Client } from "@destiny/client/calls/client";
 import { Random } from "@destiny/core/kernel/random";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { entryPath } from "@destiny/node/process/launch";
 import { expect, onTestFinished, test } from "vitest";
 import { callCommand } from "../support/clients/call-command.ts";

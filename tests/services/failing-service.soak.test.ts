@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { ledger } from "../../examples/ledger/service.ts";
@@ -47,7 +47,7 @@ test("a service that is not deterministic is named in the log of every replica, 
   const program = join(folder, "replica.mjs");
   writeFileSync(
     program,
-    `import { defineService } from ${built("core/dist/service/define-service")};
+    `import { defineService } from ${built("core/dist/service/defining/define-service")};
     import { replicaProgram } from ${built("node/dist/process/replica-program")};
     const commands = { note: (state) => void (state.who = process.pid) };
     await replicaProgram({ service: defineService({ name: "unsteady", initial: () => ({}), commands }).create() });`,

@@ -9,7 +9,7 @@ import { refuseNativeCode } from "../support/without-native-code.ts";
 
 const SCRIPT = `import { testService } from "destiny/testing";
   import service from "./service.mjs";
-  console.log(await testService(service).as("ann").largest(1).catch((error) => error.message));`;
+  console.log(await testService(service).client("ann").largest(1).catch((error) => error.message));`;
 const NO_ADDON = refuseNativeCode("destiny_bls");
 const NOTHING = refuseNativeCode("destiny_bls", "koffi");
 const WIDE = "--stack-size=7500";

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openClient } from "@destiny/client/calls/open-client";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { callCommand } from "../support/clients/call-command.ts";
@@ -28,7 +28,7 @@ afterEach(async () => {
 });
 
 function writeService(condition: string): void {
-  const module = new URL("../../packages/core/dist/service/define-service.js", import.meta.url).href;
+  const module = new URL("../../packages/core/dist/service/defining/define-service.js", import.meta.url).href;
   writeFileSync(
     join(folder, "sum.mjs"),
     `import { defineService } from ${JSON.stringify(module)};

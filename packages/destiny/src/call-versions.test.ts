@@ -200,14 +200,14 @@ test("below feature level 4, versions change no result and no event", async () =
 
 test("a scheduled command is converted, and without a declaration the upgrade is refused", async () => {
   const tested = testService(v1);
-  await tested.as("a").sellLater(3);
+  await tested.client("a").sellLater(3);
   expect(() => tested.upgrade(echoing(v1))).toThrow(
     /scheduled commands that have not run \(sell of version 1\)/,
   );
   const upgraded = tested.upgrade(v2);
   expect(() => tested.upgrade(echoing(v2))).toThrow(/version 3 does not take .*sell of version 1/);
   expect(upgraded.advance(10)).toMatchObject([{ command: "sell" }]);
-  expect(await upgraded.as("a").cents()).toBe(300);
+  expect(await upgraded.client("a").cents()).toBe(300);
 });
 
 /** A log with one event of version 1 at this feature level, and then two of version 2. */

@@ -47,7 +47,7 @@ const tasks = defineService({
 });
 
 async function withTasks() {
-  const calls = testService(tasks).as("a");
+  const calls = testService(tasks).client("a");
   for (const due of [3, 1, 2]) await calls.set([`t${due}`, { owner: due === 2 ? "bob" : "ada", due }]);
   return calls;
 }
@@ -73,7 +73,7 @@ describe("indexes and pages", () => {
       commands: {},
       queries: { page: ({ notes }, after: string | null) => notes.page({ after }) },
     });
-    const calls = testService(notes).as("a");
+    const calls = testService(notes).client("a");
     expect(await calls.page(null)).toMatchObject({ more: true, next: "b" });
     expect(await calls.page("b")).toMatchObject({ entries: [["c", expect.any(String)]], more: false });
   });
@@ -127,7 +127,7 @@ describe("indexes and pages", () => {
         },
       },
     });
-    const [error, ...left] = (await testService(service).as("a").try()) ?? [];
+    const [error, ...left] = (await testService(service).client("a").try()) ?? [];
     expect(error).toContain(
       'INDEX_KEY_FAILED: the key function of the index bad failed for the entry "k" of items',
     );
@@ -185,7 +185,7 @@ const centsAfter = (trap: (old: number) => unknown = () => undefined) =>
 
 async function filled(count: number) {
   const tested = testService(euros);
-  await tested.as("a").fill(count);
+  await tested.client("a").fill(count);
   return tested;
 }
 
@@ -196,7 +196,7 @@ const failAt = (bad: number[]) => (old: number) => {
 describe("convertEach", () => {
   test("entries are converted when they are read, and in bounded steps", async () => {
     const tested = (await filled(600)).upgrade(centsAfter(), { steps: 0 });
-    const calls = tested.as("a");
+    const calls = tested.client("a");
     expect(await calls.get("0599")).toEqual({ cents: 59_900 });
     await expect(calls.raise(["0598", true])).rejects.toThrow("as asked");
     const progress = {
@@ -222,15 +222,15 @@ describe("convertEach", () => {
   test("a lookup during the build is a refusal that a client can test, and a scheduled command runs again", async () => {
     const tested = (await filled(3)).upgrade(centsAfter(), { steps: 0 });
     const error: unknown = await tested
-      .as("a")
+      .client("a")
       .cheapest()
       .catch((thrown: unknown) => thrown);
     expect(indexBuilding.is(error) && error.refusal.data).toEqual({ collection: "prices", index: "byCents" });
-    await tested.as("a").clearLater();
+    await tested.client("a").clearLater();
     expect(tested.advance(10)).toMatchObject([{ error: { refusal: { code: "INDEX_BUILDING" } } }]);
     tested.runSteps();
     expect(tested.advance(5_000)).toEqual([{ command: "clear", at: expect.any(Number) }]);
-    expect(await tested.as("a").cheapest()).toEqual([]);
+    expect(await tested.client("a").cheapest()).toEqual([]);
   });
 
   test("a background step also ends after a megabyte", async () => {
@@ -250,7 +250,7 @@ describe("convertEach", () => {
       { steps: 0 },
     );
     const { message } = await tested
-      .as("a")
+      .client("a")
       .get("0001")
       .then(
         () => new Error("read"),
@@ -261,12 +261,12 @@ describe("convertEach", () => {
     tested.runSteps();
     const failures = [{ key: "0001", error: message }];
     expect(tested.conversions).toMatchObject([{ isRunning: false, remaining: 1, failed: 1, failures }]);
-    expect(await tested.as("a").get("0002")).toEqual({ cents: 200 });
+    expect(await tested.client("a").get("0002")).toEqual({ cents: 200 });
   });
 
   test("an index refuses lookups until commands have set or deleted the failed entries", async () => {
     const tested = (await filled(5)).upgrade(centsAfter(failAt([1, 3])));
-    const calls = tested.as("a");
+    const calls = tested.client("a");
     await expect(calls.cheapest()).rejects.toThrow(
       /incomplete until all failed entries are repaired.*"0001"/,
     );
@@ -284,8 +284,8 @@ describe("convertEach", () => {
       repairEach: { prices: (old) => ({ cents: -(old as number) }) },
     });
     const tested = (await filled(3)).upgrade(cents).upgrade(repaired);
-    expect([tested.conversions, await tested.as("a").cheapest()]).toEqual([[], ["0001", "0000"]]);
-    expect(await tested.as("a").get("0002")).toEqual({ cents: 200 });
+    expect([tested.conversions, await tested.client("a").cheapest()]).toEqual([[], ["0001", "0000"]]);
+    expect(await tested.client("a").get("0002")).toEqual({ cents: 200 });
   });
 
   test.each([0, 9])(
@@ -298,7 +298,7 @@ describe("convertEach", () => {
         convertEach: { prices: (old) => old.cents / 100 },
       });
       const tested = (await filled(3)).upgrade(cents, { steps }).upgrade(back, { steps: 0 });
-      const read = () => Promise.all(["0001", "0002"].map((key) => tested.as("a").get(key)));
+      const read = () => Promise.all(["0001", "0002"].map((key) => tested.client("a").get(key)));
       expect(await read()).toEqual([1, 2]);
       tested.runSteps();
       expect([tested.conversions, await read()]).toEqual([[], [1, 2]]);
@@ -314,7 +314,7 @@ describe("convertEach", () => {
     const tested = (await filled(3)).upgrade(cents).upgrade(third);
     expect(() => tested.upgrade(revertTo(euros, back))).toThrow(/give revertTo repairEach.*"0001"/);
     const repaired = tested.upgrade(revertTo(euros, { ...back, repairEach: toEuros }));
-    expect(await repaired.as("a").get("0001")).toBe(1);
+    expect(await repaired.client("a").get("0001")).toBe(1);
   });
 
   test("a version is taken back in the middle of its conversion", async () => {
@@ -326,7 +326,7 @@ describe("convertEach", () => {
     });
     const tested = (await filled(600)).upgrade(cents, { steps: 1 }).upgrade(back, { steps: 0 });
     expect(tested.conversions).toMatchObject([{ versions: ["2", "3"], building: [], dropping: ["byCents"] }]);
-    expect([await tested.as("a").get("0007"), await tested.as("a").get("0599")]).toEqual([7, 599]);
+    expect([await tested.client("a").get("0007"), await tested.client("a").get("0599")]).toEqual([7, 599]);
   });
 
   test("an upgrade is refused if its conversion fails for all of the first entries", async () => {
@@ -339,7 +339,7 @@ describe("convertEach", () => {
     expect(() => tested.upgrade(forgetful)).toThrow(
       /"0000" of prices: .*must return the new value; the next 15 failed too/,
     );
-    expect(await tested.as("a").get("0001")).toBe(1);
+    expect(await tested.client("a").get("0001")).toBe(1);
   });
 
   test("an index that fails for an entry leaves the entry readable, and a corrected index is built", async () => {
@@ -364,11 +364,11 @@ describe("convertEach", () => {
     const faulty = indexed(2, euros, [3]);
     const tested = (await filled(4)).upgrade(faulty);
     expect(tested.conversions[0]?.failures[0]?.error).toContain('the index odd failed for the entry "0003"');
-    expect(await tested.as("a").get("0003")).toBe(3);
+    expect(await tested.client("a").get("0003")).toBe(3);
     expect(
       await tested
         .upgrade(indexed(3, faulty, []))
-        .as("a")
+        .client("a")
         .odd(),
     ).toEqual(["0001", "0003"]);
   });
@@ -388,7 +388,7 @@ describe("convertEach", () => {
       commands: {},
       queries: { dearest: ({ prices }) => [...prices.index("byCents").entries({ reverse: true, limit: 1 })] },
     });
-    expect(await (await filled(3)).upgrade(both).as("a").dearest()).toEqual([["sum", { cents: 202 }]]);
+    expect(await (await filled(3)).upgrade(both).client("a").dearest()).toEqual([["sum", { cents: 202 }]]);
   });
 
   test("mistakes in a definition are refused where it is made", () => {

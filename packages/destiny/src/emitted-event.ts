@@ -10,7 +10,7 @@ export type EmittedEvent<Events = Readonly<Record<string, unknown>>> = {
     /** Names this event. Store it with the event's effects, and pass it as `after` to continue. */
     readonly cursor: string;
     /**
-     * The version of the service that has emitted the event; undefined below feature level 4. Not enumerable,
+     * The version of the service that has emitted the event; undefined if it is stored without one. Not enumerable,
      * so JSON leaves it out.
      */
     readonly version?: string | undefined;

@@ -20,10 +20,7 @@ export interface EventOptions {
   readonly after?: string | null | undefined;
   /** Ends the stream, without an error. */
   readonly signal?: AbortSignal | undefined;
-  /**
-   * The version that events without a version are taken to have. Clusters below feature level 4 emit such
-   * events.
-   */
+  /** The version that events are taken to have if they are stored without one. */
   readonly unversioned?: string | number | undefined;
 }
 
@@ -65,7 +62,7 @@ export function serviceEvents(
     const emitted = { type: event.type, data: last.copy(), cursor };
     const read =
       contract === undefined ? emitted : inVersionOf(contract, emitted, version ?? assumed, oldestReader);
-    // Not enumerable, because programs of earlier releases compare whole events.
+    // Not enumerable, because programs compare whole events.
     return version === undefined ? read : Object.defineProperty(read, "version", { value: version });
   };
   try {

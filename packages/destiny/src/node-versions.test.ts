@@ -12,7 +12,7 @@ function evaluate(source: string): Promise<unknown> {
     initial: () => ({}),
     commands: { run: (_state, _, context) => compiled(context) },
   });
-  return testService(service).as("alice").run();
+  return testService(service).client("alice").run();
 }
 
 const SETS = "((a, b) => [a, b])(new Set([3, 2, 1]), new Set([1, 4, 2, 5]))";

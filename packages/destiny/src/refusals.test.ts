@@ -36,7 +36,7 @@ const shop = defineService({
 
 test("a returned refusal reaches the client with its code and data, and undoes the command", async () => {
   const tested = testService(shop);
-  const calls = tested.as("a");
+  const calls = tested.client("a");
   const error: unknown = await calls.buy(3).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: "SERVICE_FAILED", message: "not enough", mayHaveExecuted: false });
   expect([banned.is(error), soldOut.is(null)]).toEqual([false, false]);
@@ -49,17 +49,19 @@ test("a returned refusal reaches the client with its code and data, and undoes t
 
 test("thrown refusals, queries and scheduled commands have a code and data too", async () => {
   const tested = testService(shop);
-  await expect(tested.as("a").ban("a\nb")).rejects.toMatchObject({ refusal: { data: { reason: "a\nb" } } });
-  await expect(tested.as("a").hours()).rejects.toMatchObject({
+  await expect(tested.client("a").ban("a\nb")).rejects.toMatchObject({
+    refusal: { data: { reason: "a\nb" } },
+  });
+  await expect(tested.client("a").hours()).rejects.toMatchObject({
     message: "CLOSED",
     refusal: { code: "CLOSED", data: null },
   });
-  await tested.as("a").buyLater(5);
+  await tested.client("a").buyLater(5);
   expect(tested.advance(1)).toMatchObject([{ error: { refusal: { data: { left: -3 } } } }]);
 });
 
 test("data that is too large or does not fit its schema gives a failure that names the cause", async () => {
-  const { ban } = testService(shop).as("a");
+  const { ban } = testService(shop).client("a");
   await expect(ban("x".repeat(4083))).rejects.toMatchObject({
     refusal: { data: { reason: "x".repeat(4083) } },
   });
@@ -73,7 +75,7 @@ test.each(['{"refusal":{"code":"SOLD_OUT"}}', '{"versions":{"service":"2"}}'])(
   "an error whose message ends with %s is an ordinary failure",
   async (line) => {
     const error = await testService(shop)
-      .as("a")
+      .client("a")
       .fail(`no\n${line}`)
       .catch((thrown) => thrown);
     expect([error.code, error.refusal]).toEqual(["SERVICE_FAILED", undefined]);

@@ -36,7 +36,7 @@ test.each<[string, StandardSchema]>([
 ])(
   "a schema of %s gives its output to the function, and names the member that does not fit",
   async (_, schema) => {
-    const shop = testService(serviceWith(schema)).as("alice");
+    const shop = testService(serviceWith(schema)).client("alice");
     expect(await shop.order({ items: [{ count: 1 }] })).toEqual({ items: [{ count: 1 }], note: "none" });
     const wrong = { items: [{ count: 1 }, { count: "9" }] };
     const refusal = (code: string, start: string) => ({ code, message: expect.stringContaining(start) });
@@ -52,15 +52,15 @@ test.each<[string, StandardSchema]>([
 
 test("async schemas are refused: when they are defined if they say so, and otherwise when they are used", async () => {
   expect(() => serviceWith(v.objectAsync({}))).toThrow("the first argument of command() is an async schema");
-  const shop = testService(serviceWith(z.string().refine(async () => true))).as("alice");
+  const shop = testService(serviceWith(z.string().refine(async () => true))).client("alice");
   await expect(shop.order("a")).rejects.toThrow("order: the schema is async");
   expect(await shop.calls()).toBe(0);
 });
 
 test("a schema reads the agreed time", async () => {
-  const shop = testService(serviceWith(z.int().refine((at) => at > Date.now(), "is past")), { now: 5 }).as(
-    "alice",
-  );
+  const shop = testService(serviceWith(z.int().refine((at) => at > Date.now(), "is past")), {
+    now: 5,
+  }).client("alice");
   expect(await shop.order(6)).toBe(6);
   await expect(shop.order(5)).rejects.toThrow("order: is past");
 });

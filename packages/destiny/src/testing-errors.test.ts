@@ -28,7 +28,7 @@ test.each(["bug", "ask", "index"] as const)(
   "a TypeError in the call %s is the cause of the error that a client would get",
   async (name) => {
     const message = expect.stringMatching(/the service threw a TypeError$/);
-    await expect(testService(first).as("ada")[name]()).rejects.toMatchObject({
+    await expect(testService(first).client("ada")[name]()).rejects.toMatchObject({
       code: "SERVICE_FAILED",
       message,
       cause,
@@ -38,7 +38,7 @@ test.each(["bug", "ask", "index"] as const)(
 
 test("a TypeError in a scheduled command is the cause of the error that advance returns", async () => {
   const tested = testService(first);
-  await tested.as("ada").later();
+  await tested.client("ada").later();
   expect(tested.advance(1)[0]?.error?.cause).toEqual(cause);
 });
 
@@ -46,7 +46,7 @@ test.each([{ convert: mistake }, { convertEach: { plain: mistake } }])(
   "a TypeError in %o is the cause of the error that upgrade throws",
   async (conversion) => {
     const tested = testService(first);
-    await tested.as("ada").add();
+    await tested.client("ada").add();
     const collections = { plain: collection<number>(), indexed: collection<number>() };
     const next = defineService({
       name: "buggy",
@@ -73,6 +73,6 @@ test("a command can print to a test runner's console that reads the clock", asyn
     initial: () => ({}),
     commands: { say: () => console.log("a") },
   });
-  await testService(service).as("ada").say();
+  await testService(service).client("ada").say();
   expect(console.log).toHaveBeenCalledExactlyOnceWith("a");
 });

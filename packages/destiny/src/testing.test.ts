@@ -38,13 +38,13 @@ function running(run: (context: Context) => unknown): Promise<unknown> {
     commands: { run: (_state, _, context) => run(context) },
   });
   return testService(any, { now: new Date(1000) })
-    .as("alice")
+    .client("alice")
     .run();
 }
 
 test("scheduled commands run once, in order, at their time and for their caller", async () => {
   const tested = testService(timer, FOUNDED);
-  const alice = tested.as("alice");
+  const alice = tested.client("alice");
   const ids = await Promise.all([
     alice.set({ label: "late", after: 50 }),
     alice.set({ label: "twice", after: 10 }),
@@ -58,34 +58,34 @@ test("scheduled commands run once, in order, at their time and for their caller"
     { label: "again", at: 1015, by: "alice" },
     { label: "late", at: 1050, by: "alice" },
   ]);
-  expect(await tested.as("bob").rings()).toEqual([3, "bob", 2100]);
+  expect(await tested.client("bob").rings()).toEqual([3, "bob", 2100]);
 });
 
 test("a command that is scheduled for a time that has passed runs in the next millisecond", async () => {
   const tested = testService(timer, FOUNDED);
-  await tested.as("alice").set({ label: "past", after: -500 });
+  await tested.client("alice").set({ label: "past", after: -500 });
   expect([tested.advance(0), tested.advance(1)]).toEqual([[], [{ command: "ring", at: 1001 }]]);
 });
 
 test("a failed command leaves no state, event or scheduled command, and gives a client's error", async () => {
   const tested = testService(timer, FOUNDED);
-  await expect(tested.as("bob").set({ label: "a", after: 1 })).rejects.toMatchObject({
+  await expect(tested.client("bob").set({ label: "a", after: 1 })).rejects.toMatchObject({
     name: "DestinyError",
     code: "SERVICE_FAILED",
     message: "only the owner sets the timer",
   });
-  await expect(tested.as("alice").set({ label: "a", after: 0.5 })).rejects.toMatchObject({
+  await expect(tested.client("alice").set({ label: "a", after: 0.5 })).rejects.toMatchObject({
     code: "BAD_ARGUMENT",
     mayHaveExecuted: false,
     message: expect.stringMatching(/^set: after: /),
   });
-  await expect(tested.as("alice").ring("a")).rejects.toThrow("only the timer rings");
-  await tested.as("alice").set({ label: "broken", after: 1 });
+  await expect(tested.client("alice").ring("a")).rejects.toThrow("only the timer rings");
+  await tested.client("alice").set({ label: "broken", after: 1 });
   expect(tested.advance(1)).toMatchObject([
     { command: "ring", at: 1001, error: { message: "the bell is broken" } },
   ]);
   expect(tested.events).toEqual([]);
-  expect(await tested.as("alice").rings()).toEqual([0, "alice", 1001]);
+  expect(await tested.client("alice").rings()).toEqual([0, "alice", 1001]);
 });
 
 test.each<[string, (context: Context) => unknown]>([
@@ -143,7 +143,7 @@ test.each<[string, () => unknown]>([
   ["start", () => testService(timer, { start: 1 } as never)],
   ["the option now must be", () => testService(timer, { ...FOUNDED, now: Number.NaN })],
   ["the argument of advance must be", () => testService(timer, FOUNDED).advance(-1)],
-  ["as takes the name", () => testService(timer, FOUNDED).as(undefined as never)],
+  ["as takes the name", () => testService(timer, FOUNDED).client(undefined as never)],
 ])("a mistake in the test is named: %s", (text, mistake) => expect(mistake).toThrow(text));
 
 test.each([
@@ -166,7 +166,7 @@ test.each([
       },
       queries: { calls: (state) => state.calls },
     });
-    const calls = testService(service).as("alice");
+    const calls = testService(service).client("alice");
     await expect(calls.set(path)).rejects.toThrow("the service threw a TypeError");
     expect(await calls.calls()).toBe(0);
     expect([{}, {}.toString, [].map].some((each) => "isAdmin" in each)).toBe(false);
@@ -188,7 +188,7 @@ test("a command cancels a scheduled command by the id that the state has kept", 
     },
   });
   const tested = testService(alarm, { now: 0 });
-  expect([await tested.as("alice").set(10), await tested.as("bob").set(20)]).toEqual([false, true]);
+  expect([await tested.client("alice").set(10), await tested.client("bob").set(20)]).toEqual([false, true]);
   expect(tested.advance(100)).toEqual([{ command: "ring", at: 20 }]);
-  expect(await tested.as("alice").set(200)).toBe(false);
+  expect(await tested.client("alice").set(200)).toBe(false);
 });

@@ -52,8 +52,8 @@ export interface TestOptions {
   readonly names?: Readonly<Record<string, readonly string[]>> | undefined;
   /**
    * Whether the service's file is loaded into a realm, as at a replica. A call that depends on a module's variable
-   * then rejects, and mocks and spies do not reach the service. If absent, true for a service with `rules: "0.6"`
-   * or later that the test imports.
+   * then rejects, and mocks and spies do not reach the service. If absent, true for a service that the test
+   * imports, unless it allows files, processes or the network.
    */
   readonly realm?: boolean | undefined;
 }
@@ -67,7 +67,7 @@ export interface UpgradeOptions {
    */
   readonly steps?: number | undefined;
   /**
-   * Whether indexes and sums are built before the switch, as from feature level 8. Otherwise they refuse lookups
+   * Whether indexes and sums are built before the switch, as in a cluster. Otherwise they refuse lookups
    * until the background steps have run. True by default, unless `steps` is given for a version that names `previous`.
    */
   readonly prepare?: boolean | undefined;
@@ -104,11 +104,6 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   client(name: string): Calls<Commands> & Calls<Queries>;
   /** The calls of a signed-in user, whose `context.user` is `name`. Throws for a role that the service lacks. */
   user(name: string, options?: UserOptions): Calls<Commands> & Calls<Queries>;
-  /**
-   * The calls of a client whose `context.caller` is `key`, which may be any text.
-   * @deprecated Use `client`, which gives the same id in `startCluster`.
-   */
-  as(key: string): Calls<Commands> & Calls<Queries>;
   /**
    * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
    * commands in order.
@@ -184,10 +179,6 @@ function testedOn<Commands, Queries, Events, State>(
       const user = testUser(name, options, service.describe?.().roles);
       return bind(service, transportTo(replica, testUserId(name, options), user));
     },
-    as(key) {
-      if (typeof key === "string" && key !== "") return bind(service, transportTo(replica, key));
-      throw badArgument('as takes the name or the id of a caller, such as as("alice")');
-    },
     advance: (millis) =>
       replica.advanceTo(replica.now + checkMillis("the argument of advance", millis)).map(toRun),
     get state() {
@@ -253,7 +244,7 @@ function start(service: ServiceVersion, options: TestOptions): TestReplica {
   }
 }
 
-/** Tests for 0.7.0 give `steps` in order to see an index that is being built. */
+/** A test gives `steps` in order to see an index that is being built. */
 function isPrepared({ previous, contract }: ServiceVersion, options: UpgradeOptions | undefined): boolean {
   return (
     options?.prepare ??

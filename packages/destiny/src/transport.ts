@@ -37,7 +37,7 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
   /**
    * Names one command, in up to 255 ASCII characters. While the cluster keeps the name, a repeat under the same
-   * client key does not execute, and gets the first outcome. Reads ignore it. Needs feature level 5.
+   * client key does not execute, and gets the first outcome. Reads ignore it.
    */
   readonly idempotencyKey?: string | undefined;
 }

@@ -77,11 +77,11 @@ const converting = (convert: (state: { count: number }) => unknown) =>
 
 test("the new version gets the converted state, and runs the commands that the old one scheduled", async () => {
   const before = testService(counter);
-  await before.as("a").add(3);
-  await before.as("a").addLater(4);
+  await before.client("a").add(3);
+  await before.client("a").addLater(4);
   const after = before.upgrade(history);
   after.advance(10);
-  expect(await after.as("a").all()).toEqual({ added: [3, 4] });
+  expect(await after.client("a").all()).toEqual({ added: [3, 4] });
 });
 
 test("a conversion may change the state in place, and the conversions of skipped versions run in order", async () => {
@@ -96,7 +96,10 @@ test("a conversion may change the state in place, and the conversions of skipped
     commands: {},
     queries: { all: (state) => ({ ...state }) },
   });
-  expect(await testService(counter).upgrade(titled).as("a").all()).toEqual({ added: [0], title: "1 entry" });
+  expect(await testService(counter).upgrade(titled).client("a").all()).toEqual({
+    added: [0],
+    title: "1 entry",
+  });
 });
 
 test.each([
@@ -114,13 +117,13 @@ test.each([
     return convert();
   });
   expect(() => tested.upgrade(next)).toThrow(message);
-  expect(await tested.as("a").all()).toEqual({ count: 0 });
+  expect(await tested.client("a").all()).toEqual({ count: 0 });
 });
 
 test("collections are added, converted and removed", async () => {
   const before = testService(users);
-  await before.as("a").add({ from: 0, to: 3 });
-  expect(await before.upgrade(people).as("a").find("2")).toEqual({ first: "Ada", last: "2" });
+  await before.client("a").add({ from: 0, to: 3 });
+  expect(await before.upgrade(people).client("a").find("2")).toEqual({ first: "Ada", last: "2" });
 });
 
 test("convert gets the earlier version's collections first, as in the logs of version 0.3.0", () => {
@@ -150,9 +153,9 @@ test("a collection that is left out must be empty", async () => {
     convert: (state) => state.users.set("0", "changed"),
   });
   const tested = testService(users);
-  await tested.as("a").add({ from: 0, to: 1 });
+  await tested.client("a").add({ from: 0, to: 1 });
   expect(() => tested.upgrade(forgetful)).toThrow(/lacks the collection drafts, which is not empty/);
-  expect(await tested.as("a").get("0")).toBe("Ada 0");
+  expect(await tested.client("a").get("0")).toBe("Ada 0");
 });
 
 test("a conversion that touches too many entries fails, also if it catches the error", () => {
@@ -180,11 +183,11 @@ test("revertTo brings back earlier rules as a further version", async () => {
     convert: ({ added }) => ({ count: added.reduce((sum, each) => sum + each, 0) }),
   });
   const bad = testService(counter).upgrade(history);
-  await bad.as("a").add(5);
+  await bad.client("a").add(5);
   expect(() => bad.upgrade(counter)).toThrow(/version 1 does not follow the service "counter", version 2/);
   const mended = bad.upgrade(again);
-  await mended.as("a").add(1);
-  expect(await mended.as("a").all()).toEqual({ count: 6 });
+  await mended.client("a").add(1);
+  expect(await mended.client("a").all()).toEqual({ count: 6 });
 });
 
 test("revertTo keeps the collections of the version that is taken back", async () => {
@@ -196,8 +199,8 @@ test("revertTo keeps the collections of the version that is taken back", async (
     },
   });
   const before = testService(users);
-  await before.as("a").add({ from: 0, to: 1 });
-  expect(await before.upgrade(people).upgrade(again).as("a").get("0")).toBe("0, Ada");
+  await before.client("a").add({ from: 0, to: 1 });
+  expect(await before.upgrade(people).upgrade(again).client("a").get("0")).toBe("0, Ada");
 });
 
 test("a version that cannot follow its previous one is refused where it is defined", () => {
@@ -237,7 +240,7 @@ test("a conversion that changes a built-in through a stored key fails, and chang
   });
   const upgradeWith = async (section: string) => {
     const before = testService(keys);
-    await before.as("alice").set(section);
+    await before.client("alice").set(section);
     before.upgrade(sections);
   };
   await upgradeWith("look");

@@ -2,7 +2,6 @@ import type { IncomingMessage } from "node:http";
 import { cursorOf } from "@destiny/client/events/cursor";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import { callIdOf } from "@destiny/core/service/interface/call-id";
-import { withReadersAdvice } from "@destiny/core/service/interface/event-readers";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import {
   UNSTATED,
@@ -96,10 +95,7 @@ export function callError(
 ): HttpError {
   switch (outcome.code) {
     case OutcomeCode.ServiceFailed:
-      return failureError(
-        withReadersAdvice(outcome.text ?? ""),
-        withRetryAfter(headers, retryMillisOf(outcome)),
-      );
+      return failureError(outcome.text ?? "", withRetryAfter(headers, retryMillisOf(outcome)));
     case OutcomeCode.InvalidArguments:
     case OutcomeCode.Malformed: {
       const text = outcome.text || "The service does not take this argument.";

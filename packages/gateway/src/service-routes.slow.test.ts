@@ -1,5 +1,5 @@
 import { command, internal, query } from "@destiny/core/service/calling/checked-function";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/interface/invocation";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { InvalidArguments } from "@destiny/core/service/interface/service";

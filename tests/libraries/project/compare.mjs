@@ -42,7 +42,7 @@ const check = (where, calls) =>
     where,
     calls.filter((call) => !isExpected(call)),
   );
-const tested = () => callAll(testService(service, { now: 1_000 }).as("alice"));
+const tested = () => callAll(testService(service, { now: 1_000 }).client("alice"));
 const first = await tested();
 const second = await tested();
 check("testService", first);

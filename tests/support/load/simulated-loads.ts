@@ -7,7 +7,7 @@ import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
-import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import { lineInRealm, placeInRealm } from "@destiny/runtime/placement/placement";
@@ -57,7 +57,7 @@ const PAYMENTS: Application = {
     const placed = placeInRealm(paymentModules, version);
     if (typeof placed === "string") throw new Error(placed);
     const service = new RealmService(placed);
-    tellLevels(service.state, { featureLevel: NEWEST_FEATURE_LEVEL }, {});
+    tellLevel(service.state, { featureLevel: NEWEST_FEATURE_LEVEL }, {});
     return service;
   },
   first: encodeJson(["open", Array.from({ length: ACCOUNTS }, (_, at) => `account-${at}`)]),

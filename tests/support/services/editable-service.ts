@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Client } from "@destiny/client/calls/client";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { callCommand } from "../clients/call-command.ts";
 
 const LIBRARY = new URL("../../../packages/destiny/dist/index.js", import.meta.url).href;

@@ -1,7 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Service } from "@destiny/core/service/interface/service";
-import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { lineInRealm, placeInRealm } from "@destiny/runtime/placement/placement";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { seedsFrom } from "@destiny/testkit/test-scope";
@@ -44,7 +44,7 @@ class RealmWorkload extends AccountsWorkload {
     const placed = placeInRealm(source, version);
     if (typeof placed === "string") throw new Error(placed);
     const service = new RealmService(placed);
-    tellLevels(service.state, { featureLevel: NEWEST_FEATURE_LEVEL }, {});
+    tellLevel(service.state, { featureLevel: NEWEST_FEATURE_LEVEL }, {});
     return service;
   }
 }

@@ -1,11 +1,11 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { Level } from "@destiny/core/kernel/rules";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Service } from "@destiny/core/service/interface/service";
-import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 
 /** What a service must know of the epoch in which it runs. */
 export interface PlayedEpoch {
-  readonly parameters: ServiceLevels;
+  readonly parameters: Level;
   /** Whether an earlier epoch has ended with an upgrade. */
   readonly isUpgraded: boolean;
 }

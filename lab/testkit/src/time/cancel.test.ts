@@ -1,7 +1,7 @@
 import { INVOCATION_LIMITS } from "@destiny/core/replica/execution/invocation/limits";
 import { TIME_LIMITS } from "@destiny/core/replica/execution/time/limits";
 import type { CommandContext } from "@destiny/core/service/calling/context";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";

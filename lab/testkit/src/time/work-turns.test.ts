@@ -6,7 +6,7 @@ import { defaultParameters } from "@destiny/core/parameters";
 import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
 import { RequestHandler } from "@destiny/core/replica/intake/request-handler";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";

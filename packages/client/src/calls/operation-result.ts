@@ -1,4 +1,3 @@
-import { withReadersAdvice } from "@destiny/core/service/interface/event-readers";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { userRefusalIn } from "@destiny/core/wire/clients/user-refusal";
 import { UserRefusedError } from "../users/user-errors.ts";
@@ -11,7 +10,7 @@ export class OperationFailedError extends Error {
   /** `text` is the message of the error that the service threw. */
   constructor(code: OutcomeCode, text?: string) {
     super(
-      (text && withReadersAdvice(text)) ??
+      text ??
         FAILURE_MESSAGES.get(code) ??
         `the operation failed for reason ${code}, which this client does not know`,
     );

@@ -9,8 +9,8 @@ import type { ServiceTraits } from "../service/interface/service-traits.ts";
 import { isTemporary } from "./temporary-outcome.ts";
 
 /**
- * Selects a service's traits by its id and its state. They are no member of `Service`, because wrappers
- * that were written for released versions would not forward it.
+ * Selects a service's traits by its id and its state. They are no member of `Service`, because every
+ * wrapper would have to forward it.
  */
 export function traitsOf(service: Service): ServiceTraits {
   const usual: ServiceTraits = {

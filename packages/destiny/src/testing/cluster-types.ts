@@ -41,8 +41,6 @@ export interface TestCluster {
    * `testUserId(name, options)`. The first user of an organisation adds an issuer, for which the cluster must serve.
    */
   user(name: string, options?: UserOptions): Promise<Connection>;
-  /** @deprecated Use `client`, which gives the same id in `testService`. */
-  as(name: string): Promise<Connection>;
   /** The path of a file with that client's key, for another process. */
   keyFile(name: string): string;
   /** Kills a replica's process. Replicas are numbered from 0. */

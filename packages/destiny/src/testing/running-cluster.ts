@@ -90,10 +90,6 @@ class RunningCluster implements TestCluster {
     return this.#running().genesis.replicas.flatMap(({ http }) => (http === null ? [] : urlOf(http)));
   }
 
-  as(name: string): Promise<Connection> {
-    return this.client(name);
-  }
-
   async client(name: string): Promise<Connection> {
     const organisation = this.#running().genesis.admission.names?.[testId(name)];
     const opener = organisation === undefined ? undefined : this.#openerOf(organisation);

@@ -57,12 +57,7 @@ function listings(
     entries: (range?: Range) => read((list) => [...list.entries(range)]).values(),
     keys: (range?: Range) => read((list) => [...list.keys(range)]).values(),
     page: (range?: Range) => read((list) => list.page(range)),
-    count: (range?: Range) => read((list) => withTotals(list).count(range)),
-    sum: (field: string, range?: Range) => read((list) => withTotals(list).sum(field, range)),
+    count: (range?: Range) => read((list) => list.count(range)),
+    sum: (field: string, range?: Range) => read((list) => list.sum(field, range)),
   };
-}
-
-function withTotals<List extends object>(list: List): List {
-  if ("count" in list) return list;
-  throw new Error('count and sum need rules: "0.7" in the definition');
 }

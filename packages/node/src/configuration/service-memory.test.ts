@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { expect, test } from "vitest";

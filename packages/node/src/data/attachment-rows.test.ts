@@ -5,7 +5,7 @@ import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachm
 import { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import type { AttachmentState } from "@destiny/core/wire/attachments";
 import { fromHex } from "@destiny/core/wire/hex";

@@ -5,7 +5,7 @@ import { Schedule } from "@destiny/core/replica/execution/time/schedule";
 import { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";

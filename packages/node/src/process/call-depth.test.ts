@@ -1,7 +1,7 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { defaultParameters } from "@destiny/core/parameters";
 import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { Request } from "@destiny/core/wire/clients/request";

@@ -1,4 +1,4 @@
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { expect, test } from "vitest";
 import { declaredNameOf } from "./disagreement-record.ts";

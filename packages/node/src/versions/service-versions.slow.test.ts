@@ -4,7 +4,7 @@ import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Service, ServiceId } from "@destiny/core/service/interface/service";
 import { versionOf } from "@destiny/core/service/interface/version-tag";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";

@@ -5,7 +5,7 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { Conversion } from "@destiny/core/replica/state/members/epoch-state";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
-import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -331,12 +331,12 @@ export class ServiceVersions {
     // A raise needs no new service, whose `initial` could set variables that the running service reads.
     if (isRunning && (!this.#sharedState || before?.featureLevel === levels.featureLevel)) return null;
     try {
-      tellLevels(this.#sharedState ?? this.#own.create(place).state, levels, origin);
+      tellLevel(this.#sharedState ?? this.#own.create(place).state, levels, origin);
       return isRunning ? null : flawOfPlace(this.#own.line[place]);
     } catch (error) {
       return errorText(error);
     } finally {
-      if (before && this.#sharedState) tellLevels(this.#sharedState, before, origin);
+      if (before && this.#sharedState) tellLevel(this.#sharedState, before, origin);
     }
   }
 

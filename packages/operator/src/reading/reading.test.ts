@@ -1,6 +1,6 @@
 import { encodeDelete, encodePut } from "@destiny/core/key-value/key-value";
 import { encodeRequest } from "@destiny/core/key-value/requests";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
 import { encodeUserOperation } from "@destiny/core/wire/clients/user-operations";

@@ -1,5 +1,5 @@
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { expect, test } from "vitest";

@@ -2,7 +2,7 @@ import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";

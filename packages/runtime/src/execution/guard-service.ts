@@ -1,7 +1,7 @@
+import type { Level } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
-import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
-import { type StateOrigin, tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { type StateOrigin, tellLevel } from "@destiny/core/service/interface/tell-level";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { HostLog } from "@destiny/system/host-log";
@@ -34,7 +34,7 @@ const clock = performance.now.bind(performance);
  */
 export function guardService(
   service: Service,
-  { founding, continues, ...levels }: ServiceLevels & StateOrigin,
+  { founding, continues, ...levels }: Level & StateOrigin,
   log: HostLog,
   { allow = service.allow ?? [], isInRealm }: GuardOptions = {},
 ): Service {
@@ -48,7 +48,7 @@ export function guardService(
   if (isInRealm) setGuardPolicy(policy);
   else allowSecondRun();
   runInitial(() =>
-    inScope("guarded service", () => tellLevels(service.state, levels, { founding, continues })),
+    inScope("guarded service", () => tellLevel(service.state, levels, { founding, continues })),
   );
   const guarded =
     (method: "apply" | "query"): Service["apply"] =>
@@ -114,7 +114,7 @@ export function guardForGenesis(
  * that wrote the entries, so it begins with `allowSecondRun`.
  */
 function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void): PagedState {
-  const { moveInto, copyInto, background } = state;
+  const { moveInto, background } = state;
   if (moveInto === undefined) return state;
   return {
     get pageCount() {
@@ -142,7 +142,6 @@ function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void)
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),
     moveInto: (entries) => moveInto.call(state, unguardedEntries(entries)),
-    ...(copyInto && { copyInto: (entries, count) => copyInto.call(state, unguardedEntries(entries), count) }),
   };
 }
 

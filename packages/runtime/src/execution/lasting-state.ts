@@ -11,7 +11,7 @@ import type { Entries, OrderedEntries, TreeView } from "@destiny/core/state-tree
 export function lastingState(state: PagedState): PagedState {
   const switched = new SwitchedEntries();
   let hasMoved = false;
-  let levels: string | undefined;
+  let level: number | undefined;
   return {
     get pageCount() {
       return state.pageCount;
@@ -21,11 +21,10 @@ export function lastingState(state: PagedState): PagedState {
     takeDirty: () => state.takeDirty(),
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),
-    setFeatureLevel(featureLevel, founding, continues, ...kept) {
-      const given = [featureLevel, ...kept].join();
-      if (given === levels) return;
-      levels = given;
-      state.setFeatureLevel?.(featureLevel, founding, continues, ...kept);
+    setFeatureLevel(featureLevel, founding, continues) {
+      if (featureLevel === level) return;
+      level = featureLevel;
+      state.setFeatureLevel?.(featureLevel, founding, continues);
     },
     ...(state.moveInto && {
       moveInto(entries: Entries) {
@@ -33,10 +32,6 @@ export function lastingState(state: PagedState): PagedState {
         if (!hasMoved) state.moveInto?.(switched);
         hasMoved = true;
       },
-    }),
-    ...(state.copyInto && {
-      copyInto: (entries: Entries, count: number) =>
-        state.copyInto?.(switched.switchTo(entries), count) === true,
     }),
   };
 }

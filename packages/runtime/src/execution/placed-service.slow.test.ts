@@ -1,4 +1,4 @@
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";

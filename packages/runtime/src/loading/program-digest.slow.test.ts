@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
 import { expect, onTestFinished, test } from "vitest";
 import { flawOfPlace } from "../execution/placed-service.ts";

@@ -2,7 +2,7 @@ import crypto from "node:crypto";
 import { builtinModules, createRequire } from "node:module";
 import { gzipSync } from "node:zlib";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import type { RulesName } from "@destiny/core/service/interface/service-rules";
+import type { RulesName } from "@destiny/core/service/interface/rules-name";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { failureText } from "@destiny/core/service/values/failure-text";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";

@@ -1,10 +1,10 @@
 import { present } from "@destiny/core/kernel/invariant";
+import type { Level } from "@destiny/core/kernel/rules";
 import type { BackgroundWork } from "@destiny/core/service/interface/background-work";
 import { type CallLimits, keptLimitsOf } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
 import type { ServiceDescription } from "@destiny/core/service/interface/service-description";
-import type { ServiceLevels } from "@destiny/core/service/interface/service-rules";
 import { WORK } from "@destiny/core/service/values/work";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -40,7 +40,7 @@ export class RealmService implements Service {
   /** How many calls have reached a limit. */
   limitsReached = 0;
   /** What `setFeatureLevel` has been told. */
-  levels: ServiceLevels = {};
+  levels: Level = {};
   readonly version: RealmVersion;
   /** Holds the state, and takes its functions from one evaluation at a time. */
   readonly #inner: Service;
@@ -178,11 +178,9 @@ export class RealmService implements Service {
         this.#evaluations = {};
       },
       load: this.#local(state.load.bind(state)),
-      setFeatureLevel: (featureLevel, founding, continues, ...[serviceLevel, realmLevel = featureLevel]) => {
-        this.levels = { featureLevel, serviceLevel, realmLevel };
-        this.#runLocally(() =>
-          setFeatureLevel?.(featureLevel, founding, continues, serviceLevel, realmLevel),
-        );
+      setFeatureLevel: (featureLevel, founding, continues) => {
+        this.levels = { featureLevel };
+        this.#runLocally(() => setFeatureLevel?.(featureLevel, founding, continues));
       },
       view: this.#local(present(state.view, "the state of a defined service")),
       background: background && this.#wrapBackground(background),

@@ -4,7 +4,7 @@ import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { Context } from "@destiny/core/service/calling/context";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";

@@ -3,7 +3,7 @@ import { EventStream } from "@destiny/client/events/event-stream";
 import { subscriptionsOf } from "@destiny/client/live/client-subscriptions";
 import { type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { Status } from "@destiny/core/wire/peers/progress";

@@ -2,7 +2,7 @@ import { resultOf } from "@destiny/client/calls/operation-result";
 import { CertifiedUser } from "@destiny/client/users/certified-user";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { encodeUserOperation } from "@destiny/core/wire/clients/user-operations";

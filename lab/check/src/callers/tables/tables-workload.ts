@@ -1,6 +1,6 @@
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
-import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
@@ -32,7 +32,7 @@ export class TablesWorkload implements Workload {
 
   createService({ isUpgraded, parameters }: PlayedEpoch): Service {
     const service = (isUpgraded || this.#beginsWithSecond ? SECOND : FIRST).create();
-    tellLevels(service.state, parameters, { continues: isUpgraded });
+    tellLevel(service.state, parameters, { continues: isUpgraded });
     return service;
   }
 

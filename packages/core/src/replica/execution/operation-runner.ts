@@ -4,7 +4,6 @@ import {
   InvalidArguments,
   MalformedOperation,
   MissingRole,
-  readsWithSlotOf,
   type Service,
 } from "../../service/interface/service.ts";
 import { type ServiceTraits, StepsPending } from "../../service/interface/service-traits.ts";
@@ -216,7 +215,7 @@ export class OperationRunner {
     this.callerReads = 0;
     this.hasReadReplica = false;
     if (operation[0] !== OperationKind.Query) return MALFORMED;
-    if (!isLocal && readsWithSlotOf(this.#options.service)?.includes?.(operation.subarray(1))) return null;
+    if (!isLocal && this.#options.service.readsWithSlot?.includes?.(operation.subarray(1))) return null;
     const reader = this.callerOf(key);
     if (reader === null) return null;
     const { caller, user } = reader;

@@ -4,7 +4,6 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import { reliesOnRealm } from "../../parameters.ts";
-import { readsWithSlotOf } from "../../service/interface/service.ts";
 import type { Callers } from "../../wire/clients/accounts.ts";
 import type { KeyAgreement } from "../../wire/clients/push-messages.ts";
 import type { Outcome } from "../../wire/clients/reply.ts";
@@ -122,7 +121,7 @@ export class StateQueries {
   /** Whether a query's outcome outside the order is as good as an ordered one. */
   get #mayVouch(): boolean {
     const { parameters = {}, service } = this.#options;
-    return reliesOnRealm(parameters) && readsWithSlotOf(service)?.verified !== true;
+    return reliesOnRealm(parameters) && service.readsWithSlot?.verified !== true;
   }
 
   #createUnanimous(): UnanimousReads | undefined {

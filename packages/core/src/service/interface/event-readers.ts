@@ -10,23 +10,10 @@ const READERS_MAX = 256;
 const READER_LENGTH_MAX = 128;
 const KEY = /^[0-9a-f]{64}$/i;
 
-/** The error for readers in a cluster without the rule `eventReaders`. */
-export const NO_READERS = "the readers of an event need a cluster of feature level 5: run destiny upgrade";
-
-/**
- * Adds the cause to the texts with which level 4 refuses readers, and level 7 roles. Released replicas must
- * agree on those texts, so only a client can extend them.
- */
-export function withReadersAdvice(text: string): string {
-  if (/^emit: readers\[\d+] must be a client's key or name, not a value of the type object$/.test(text))
-    return `${text}: a role as a reader needs a cluster of feature level 8: run destiny upgrade`;
-  return text === "context.emit takes no options" ? `${text}: ${NO_READERS}` : text;
-}
-
 /** An event's readers, from `emit`. Options without readers throw, so no mistake publishes it. */
 export function readersOf(options: unknown, declared?: readonly string[]): (string | RoleReader)[] {
   checkOptions(options, { readers: true }, (message) => new Error(`emit: ${message}`));
-  const readers = checkReaders((options as { readonly readers?: unknown }).readers, true);
+  const readers = checkReaders((options as { readonly readers?: unknown }).readers);
   for (const reader of readers) {
     if (typeof reader === "string" || declared === undefined) continue;
     countSize(SIZE_STEPS.item * declared.length);
@@ -37,7 +24,7 @@ export function readersOf(options: unknown, declared?: readonly string[]): (stri
 }
 
 /** Returns a copy of a list of readers, without repeats and with keys in lower case. Throws for a mistake. */
-export function checkReaders(readers: unknown, takesRoles: boolean): (string | RoleReader)[] {
+export function checkReaders(readers: unknown): (string | RoleReader)[] {
   if (!Array.isArray(readers))
     throw new Error(`emit: readers must be a list of keys or names, not ${describe(readers)}`);
   const { length } = readers;
@@ -48,7 +35,7 @@ export function checkReaders(readers: unknown, takesRoles: boolean): (string | R
   const checked = new Map<string, string | RoleReader>();
   for (let index = 0; index < length; index += 1) {
     const reader: unknown = readers[index];
-    const isRole = takesRoles && typeof reader === "object" && reader !== null;
+    const isRole = typeof reader === "object" && reader !== null;
     const copy = (isRole ? checkRole : checkClient)(reader, `emit: readers[${index}]`);
     checked.set(labelOfReader(copy), copy);
   }

@@ -18,7 +18,7 @@ export interface ServiceEvent {
    */
   readonly key: Uint8Array;
   /**
-   * Canonical JSON for a service that `defineService` made, from feature level 4 with a version tag;
+   * Canonical JSON for a service that `defineService` made, usually with a version tag;
    * otherwise any bytes.
    */
   readonly data: Uint8Array;
@@ -78,7 +78,7 @@ export interface Invocation {
   readonly featureLevel?: number | undefined;
   /** Whether the operation shares its request, and so the room in the reply, with other operations. */
   readonly isBundled?: boolean | undefined;
-  /** From feature level 5, whether a library before 0.5.0 will decode the result. */
+  /** Whether the request has no session, for which the store refuses some reads. */
   readonly isForOldLibrary?: boolean | undefined;
   /**
    * Counts work, by which replicas serve identities in turn. The store and collections add to the count, and
@@ -92,11 +92,11 @@ export interface Invocation {
    */
   readonly reserve?: ((bytes: number) => void) | undefined;
   /**
-   * Present for the key-value store from feature level 5. Has the next round run a step of its pending
+   * Present for the key-value store. Has the next round run a step of its pending
    * deletion, if the command returns.
    */
   readonly requestStep?: (() => void) | undefined;
-  /** Measures the state. Returns undefined below feature level 5, and in a query outside the order. */
+  /** Measures the state. Returns undefined in a query outside the order. */
   stateSize?(): StateSize | undefined;
   /** An id of 32 bytes that is unique among all operations of this cluster. */
   id(): Digest;
@@ -116,19 +116,18 @@ export interface Invocation {
   emit(event: ServiceEvent): void;
   /**
    * Schedules `command`: it is passed to `Service.apply` once, when the agreed time has reached `at`. Throws
-   * in a query, and if a limit on scheduled commands is exceeded. From feature level 4, returns a number
+   * in a query, and if a limit on scheduled commands is exceeded. Returns a number
    * that no other scheduled command of this cluster has.
    */
-  // biome-ignore lint/suspicious/noConfusingVoidType: invocations that were written for version 0.3.0 return nothing.
-  schedule(at: number, command: Uint8Array): number | void;
+  schedule(at: number, command: Uint8Array): number;
   /**
    * Cancels the scheduled command with this number, and returns whether that command was still waiting.
-   * Throws in a query, and below feature level 4.
+   * Throws in a query.
    */
   cancel?(number: number): boolean;
   /**
    * Keeps an available upload of the caller until it is erased, if the command returns. Returns null, or why the
-   * reference is refused. Throws in a query, and below feature level 8.
+   * reference is refused. Throws in a query.
    */
   takeAttachment?(reference: Attachment): string | null;
   /** Erases a taken attachment if the command returns, and says whether there is one. Throws as `takeAttachment`. */

@@ -8,29 +8,26 @@ export const OperationKind = {
   /** `Service.query`, ordered like any command, so that what it reads is linearizable. */
   Query: 1,
   /**
-   * A command or a query with its own kind, whose outcome gets a `Stamp` for a receipt. From feature level 3
-   * on.
+   * A command or a query with its own kind, whose outcome gets a `Stamp` for a receipt.
    */
   Receipt: 4,
   /**
-   * A command with an idempotency key (`KeyedCommand`), which may also follow `Receipt`. From feature level 5
-   * on.
+   * A command with an idempotency key (`KeyedCommand`), which may also follow `Receipt`.
    */
   Keyed: 7,
   /**
-   * A query whose result is sent once and not kept, if its request has no other kind. From feature level 5
-   * on.
+   * A query whose result is sent once and not kept, if its request has no other kind.
    */
   Read: 8,
-  /** A query whose result also names the newest event (`wire/clients/cursor-result.ts`). From feature level 6 on. */
+  /** A query whose result also names the newest event (`wire/clients/cursor-result.ts`). */
   Cursor: 12,
-  /** An operation on the table of users (`wire/clients/user-operations.ts`). From feature level 7 on. */
+  /** An operation on the table of users (`wire/clients/user-operations.ts`). */
   Users: USERS_KIND as typeof USERS_KIND,
-  /** Announces the upload of an attachment (`wire/attachments.ts`). From feature level 8 on. */
+  /** Announces the upload of an attachment (`wire/attachments.ts`). */
   Announce: ANNOUNCE_KIND as typeof ANNOUNCE_KIND,
-  /** Reserves the id of an upload. From feature level 9 on. */
+  /** Reserves the id of an upload. */
   Reserve: RESERVE_KIND as typeof RESERVE_KIND,
-  /** Gives an upload up. From feature level 9 on. */
+  /** Gives an upload up. */
   Cancel: CANCEL_KIND as typeof CANCEL_KIND,
   /**
    * Takes a position in the order for reads. Every version answers it as malformed, without calling the

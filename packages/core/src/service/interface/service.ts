@@ -6,7 +6,6 @@ import type { EventFilter, Invocation } from "./invocation.ts";
 import type { Resource } from "./resources.ts";
 import type { RulesName } from "./rules-name.ts";
 import type { ServiceDescription } from "./service-description.ts";
-import type { KeptLevels } from "./service-rules.ts";
 import type { EntryWatcher, StateObserver } from "./state-observer.ts";
 import type { StateView } from "./state-view.ts";
 
@@ -24,21 +23,16 @@ export interface ServiceId {
 export interface Service {
   /** Optional. A service without an id runs only in a cluster whose genesis names no service. */
   readonly id?: ServiceId;
-  /** What the service may use of a replica's machine from feature level 5 on. Nothing if absent. */
+  /** What the service may use of a replica's machine. Nothing if absent. */
   readonly allow?: readonly Resource[] | undefined;
-  /** The rules that the service's definition names. */
+  /** The rules that the service's definition names, if it names any. */
   readonly rules?: RulesName | undefined;
   /** Set by the replica's host if queries may rely on running among the commands. */
   readonly readsWithSlot?: OrderedReads | undefined;
   /**
-   * Whether verified reads take a slot, or all linearizable reads.
-   * @deprecated `readsWithSlot` replaces this member, and takes precedence.
-   */
-  readonly orderedReads?: "verified" | "current" | undefined;
-  /**
    * Executes one operation and returns its result. If the method throws, it must leave the state unchanged,
    * and the client gets the same failed outcome from every replica. {@link MalformedOperation} means that the
-   * service does not know the operation. `invocation` is absent in clusters below feature level 3. A service
+   * service does not know the operation. Only a test leaves `invocation` out. A service
    * that wraps another must pass `invocation` on. The caller must not change the result.
    */
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array;
@@ -66,18 +60,6 @@ export interface OrderedReads {
   includes?(question: Uint8Array): boolean;
 }
 
-const ORDERED_READS = {
-  verified: { verified: true },
-  current: { verified: true, includes: () => true },
-} as const;
-
-/** The reads of a service that take a slot, whichever of its two members names them. */
-export function readsWithSlotOf(
-  service: Pick<Service, "readsWithSlot" | "orderedReads">,
-): OrderedReads | undefined {
-  return service.readsWithSlot ?? (service.orderedReads && ORDERED_READS[service.orderedReads]);
-}
-
 /** State cut into numbered pages, so that a checkpoint hashes and saves only what changed. */
 export interface PagedState {
   /** How many pages there are now; a page may be empty. */
@@ -95,18 +77,13 @@ export interface PagedState {
    */
   moveInto?(entries: Entries): void;
   /**
-   * Prepares `moveInto` incrementally while commands execute: copies up to `count` more entries into
-   * `entries`, and mirrors later changes of copied entries. Returns whether all entries are copied.
-   */
-  copyInto?(entries: Entries, count: number): boolean;
-  /**
    * Tells the service the feature level and the founding data of its cluster, before the first command.
    * Throws a `ConfigurationError` if the service cannot run with these. The method is part of the state so
    * that it also reaches a service that a program has wrapped. With `continues`, the replica loads the state
    * of an earlier epoch next, so the service need not make a first state. A replica that cannot make its
-   * service anew calls the method again when the level is raised. The last arguments are the cluster's parameters.
+   * service anew calls the method again when the level is raised.
    */
-  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean, ...kept: KeptLevels): void;
+  setFeatureLevel?(featureLevel: number, founding?: Json, continues?: boolean): void;
   /**
    * Called when the replica takes a checkpoint or continues from one. Whatever the service keeps outside its
    * state must then be as it is at a replica that starts from that checkpoint.

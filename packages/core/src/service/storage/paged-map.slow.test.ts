@@ -185,26 +185,3 @@ test("a key without bytes is refused, and harmless to look for", () => {
   expect(map.delete("\ud800")).toBe(false);
   expect(map.size).toBe(0);
 });
-
-test("entries that are copied before they move are the same in the end, whatever changes meanwhile", async () => {
-  const change = fc.tuple(fc.nat(60), fc.option(fc.nat(9)), fc.nat(3));
-  await fc.assert(
-    fc.property(fc.array(change, { maxLength: 200 }), fc.boolean(), (changes, isReplaced) => {
-      const map = new PagedMap({ pageCount: 7 });
-      const other = new PagedMap({ pageCount: 7 });
-      const tree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
-      for (let i = 0; i < 40; i += 1) for (const each of [map, other]) each.put(`key ${i}`, Uint8Array.of(i));
-      for (const [at, [key, value, copied]] of changes.entries()) {
-        for (const each of [map, other]) {
-          if (value === null) each.delete(`key ${key}`);
-          else each.put(`key ${key}`, Uint8Array.of(value));
-        }
-        map.copyInto(tree, copied);
-        if (isReplaced && at === 50) map.load(Array.from({ length: 7 }, (_, index) => other.page(index)));
-      }
-      map.moveInto(tree);
-      for (let index = 0; index < 7; index += 1) expect(map.page(index)).toEqual(other.page(index));
-      expect(map.size).toBe(other.size);
-    }),
-  );
-});

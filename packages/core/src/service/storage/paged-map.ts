@@ -14,14 +14,6 @@ type Key = string | Uint8Array;
 const PAGES = 256;
 const KEY = new Scratch(512);
 
-interface CopyInProgress {
-  readonly entries: Entries;
-  /** Index of the page that is being copied. All earlier pages have been copied. */
-  page: number;
-  /** Copies the next entry. */
-  readonly steps: Iterator<void>;
-}
-
 /**
  * A map from text to bytes, spread over a fixed number of pages by a hash of the key. All replicas must use
  * the same number of pages. The hash is public: a client that picks colliding keys can make one page large
@@ -36,8 +28,6 @@ export class PagedMap implements PagedState {
   #size = 0;
   /** The map that holds the entries after `moveInto`; null before. */
   #entries: Entries | null = null;
-  /** The progress of the incremental copy (`copyInto`) that precedes `moveInto`. */
-  #copy: CopyInProgress | null = null;
   /** How often `load` or `moveInto` has replaced the content. */
   #replacements = 0;
 
@@ -70,17 +60,11 @@ export class PagedMap implements PagedState {
 
   moveInto(entries: Entries): void {
     this.#replacements += 1;
-    this.copyInto(entries, Number.POSITIVE_INFINITY);
-    for (const page of this.#pages) page.clear();
-    this.#copy = null;
+    for (const page of this.#pages) {
+      for (const [key, value] of page) entries.put(encodeUtf8(key), value);
+      page.clear();
+    }
     this.#entries = entries;
-  }
-
-  copyInto(entries: Entries, count: number): boolean {
-    const copy = this.#copy ?? { entries, page: 0, steps: this.#copySteps(entries) };
-    this.#copy = copy;
-    for (let i = 0; i < count; i += 1) if (copy.steps.next().done === true) return true;
-    return false;
   }
 
   /** Returns the stored value without copying it. The caller must not change the value. */
@@ -105,7 +89,6 @@ export class PagedMap implements PagedState {
     const page = this.#pages[index] as Map<string, Uint8Array>;
     const before = page.size;
     page.set(text, value.length < value.buffer.byteLength ? value.slice() : value);
-    this.#copyTargetFor(index)?.put(bytesOf(key), value);
     this.#dirty[index] = 1;
     const existed = page.size === before;
     if (!existed) this.#size += 1;
@@ -119,7 +102,6 @@ export class PagedMap implements PagedState {
     const index = pageIndex(text, this.pageCount);
     const existed = (this.#pages[index] as Map<string, Uint8Array>).delete(text);
     if (existed) {
-      this.#copyTargetFor(index)?.delete(bytesOf(key));
       this.#dirty[index] = 1;
       this.#size -= 1;
     }
@@ -155,33 +137,10 @@ export class PagedMap implements PagedState {
       throw new DecodeError(`${pages.length} pages for a map of ${this.pageCount}`);
     }
     const loaded = pages.map((bytes, index) => this.#parse(bytes, index));
-    this.#forgetCopy();
     this.#replacements += 1;
     this.#pages = loaded;
     this.#size = loaded.reduce((sum, page) => sum + page.size, 0);
     this.#dirty.fill(1);
-  }
-
-  *#copySteps(entries: Entries): Generator<void> {
-    for (const [index, page] of this.#pages.entries()) {
-      (this.#copy as CopyInProgress).page = index;
-      // The iterator of a `Map` also visits entries that are added during the copy.
-      for (const [key, value] of page) yield void entries.put(encodeUtf8(key), value);
-    }
-  }
-
-  /**
-   * The target of the copy in progress, if the copy has reached this page and so needs the page's changes.
-   */
-  #copyTargetFor(index: number): Entries | undefined {
-    return this.#copy !== null && index <= this.#copy.page ? this.#copy.entries : undefined;
-  }
-
-  #forgetCopy(): void {
-    const entries = this.#copy?.entries;
-    this.#copy = null;
-    const keys = [...(entries?.entries() ?? [])].map(({ key }) => key.slice());
-    for (const key of keys) entries?.delete(key);
   }
 
   #pageOf(key: string): Map<string, Uint8Array> {

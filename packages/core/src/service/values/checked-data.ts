@@ -29,7 +29,7 @@ export interface Reading {
   readonly dropsUndefined: boolean;
   /** Whether the walk is work of the running call. A value can contain one part many times. */
   readonly isCounted: boolean;
-  /** Whether a counted walk counts only size steps, because feature level 7 does not count it. */
+  /** Whether a counted walk counts only size steps. */
   readonly isOnlySize?: boolean;
   /** Maps each object to the object that is read instead, such as the target of a proxy. */
   readonly reveal?: ((object: object) => object) | undefined;

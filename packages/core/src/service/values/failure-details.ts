@@ -3,8 +3,7 @@ import { decodeUtf8, encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
 import { decodeJson, encodeJson, type Json } from "./canonical-json.ts";
 import { snapshotOf } from "./error-snapshots.ts";
 
-// From feature level 4, the text of a failed outcome may end with a line of JSON that has details for
-// programs. A client of an earlier release sees an ordinary failure whose text includes that line.
+// The text of a failed outcome may end with a line of JSON that has details for programs.
 
 /** The code and the data with which a service has refused a call. */
 export interface RefusalDetails<Data = Json, Code extends string = string> {

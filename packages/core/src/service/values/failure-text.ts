@@ -7,7 +7,7 @@ const TEXT_MAX = 1_000;
 export const FAILURE_TEXT_BYTES_MAX: number = 3 * TEXT_MAX;
 /** Error classes that the JavaScript runtime itself also throws. */
 const RUNTIME_ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError] as const;
-/** The member in which an error has a text that is equal at all replicas. Rules before "0.7" do not set it. */
+/** The member in which an error has a text that is equal at all replicas. */
 export const CALLER_TEXT: symbol = Symbol.for("destiny.caller-text");
 
 /**

@@ -1,9 +1,3 @@
-/** The source text on both sides of the place at which a function is executing. */
-export interface SourcePlace {
-  readonly before: string;
-  readonly after: string;
-}
-
 /** A function that is running. */
 export type Callee = (...args: never[]) => unknown;
 
@@ -13,30 +7,22 @@ export interface FunctionGuard {
   call<Result>(run: () => Result): Result;
   /** Runs a function that changes nothing, perhaps twice. */
   pure<Result>(run: () => Result): Result;
-  /** Whether a schema's verdict with `issues: null`, or any other falsy value there, is a success. */
-  readonly takesFalsyIssues?: () => boolean;
   /** Whether the caller of `callee` is Node's deep comparison. */
   readonly isComparedByNode?: (callee: Callee) => boolean;
   /** Counts steps of the running call, and throws if the call is beyond its limit. Only a realm's guard counts. */
   readonly count?: (steps: number) => void;
-  /** As `count`, for steps that grow with the size of a value. They count from feature level 8. */
+  /** As `count`, for steps that grow with the size of a value. */
   readonly countSize?: (steps: number) => void;
   /** Whether `countSize` counts at present. */
   readonly countsSizes?: () => boolean;
-  /** The newest minor version of Zod 4 whose definitions are read at the present feature level. */
-  readonly newestZod?: () => number;
   /** Gives a price to each function of an object that a service is about to get, unless a list says that it counts itself. */
   readonly priceMembers?: (origin: string, owner: object) => void;
-  /** From feature level 9, counts the value of a getter by its size and prices its functions, unless that list has `name`. */
+  /** Counts the value of a getter by its size and prices its functions, unless that list has `name`. */
   readonly countMember?: (origin: string, name: string, value: unknown) => void;
-  /** From feature level 9, counts one walk through a service's value. */
+  /** Counts one walk through a service's value. */
   readonly countValue?: (value: unknown) => void;
   /** Whether the functions of the running background step have done as much work as one call may do. */
   readonly isStepFull?: () => boolean;
-  /** Where the caller of `callee` is executing. Undefined for a built-in function and for code that `eval` has made. */
-  readonly locateCaller?: (callee: Callee) => SourcePlace | undefined;
-  /** Whether a program under earlier rules has got Node's `inspect`, which reads a proxy's target without its traps. */
-  readonly hasInspect?: () => boolean;
 }
 
 /**

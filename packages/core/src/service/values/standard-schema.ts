@@ -1,4 +1,4 @@
-import { countSize, functionGuard } from "./function-guard.ts";
+import { countSize } from "./function-guard.ts";
 import { SIZE_STEPS } from "./work.ts";
 
 /**
@@ -79,8 +79,7 @@ export function applySchema(
       `${textOf(subject)}: the schema is async, or one of its checks threw: use only synchronous checks that return`,
     );
   }
-  if (verdict.issues === undefined) return verdict.value;
-  if (!verdict.issues && functionGuard().takesFalsyIssues?.() === true) return Reflect.get(verdict, "value");
+  if (!verdict.issues) return verdict.value;
   const [{ message, path = [] } = { message: "is invalid" }] = verdict.issues;
   if (typeof message === "string") countSize(SIZE_STEPS.measuredByte * message.length);
   throw new Failure([textOf(subject), ...(path.length === 0 ? [] : [memberAt(path)]), message].join(": "));

@@ -79,7 +79,7 @@ export const ACCESS_STEPS = {
   key: 40,
 } as const;
 
-/** The costs that count in addition from feature level 8. A step is at most 10 ns and 2.7 bytes of memory. */
+/** The costs that grow with the sizes of values. A step is at most 10 ns and 2.7 bytes of memory. */
 export const SIZE_STEPS = {
   /** A member of a checked object, and a key in a list of keys that is made or sorted each time. */
   member: 12,

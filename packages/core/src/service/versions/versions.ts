@@ -45,18 +45,15 @@ export interface ServiceVersion extends ServiceId {
   readonly callLimits?: CallLimits | undefined;
   /** The version from which a cluster can be upgraded to this one. */
   readonly previous?: ServiceVersion | undefined;
-  /** Present if the version has a whole number above 1, the rules "0.7", and no `previous`. */
+  /** Present if the version has a whole number above 1 and no `previous`. */
   readonly inPlace?: InPlace | undefined;
-  /**
-   * How the replica converts data for this version. Absent if an earlier release of `defineService` made the
-   * service.
-   */
+  /** How the replica converts data for this version. Like the following members, it is absent for the store. */
   readonly succession?: Succession | undefined;
-  /** The version's calls and events. Absent if an earlier release of `defineService` made the service. */
+  /** The version's calls and events. */
   readonly contract?: Contract | undefined;
-  /** What the version declares as sealed. Absent if a release before 0.9.0 of `defineService` made the service. */
+  /** What the version declares as sealed. */
   sealedShapes?(): SealedShape[];
-  /** Says why clients cannot hold back an upload that was to be sealed. Absent like `sealedShapes`. */
+  /** Says why clients cannot hold back an upload that was to be sealed. */
   warningOfUploads?(): string | undefined;
 }
 

@@ -3,7 +3,7 @@ import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 
-type MapMembers = Pick<PagedState, "copyInto" | "moveInto">;
+type MapMembers = Pick<PagedState, "moveInto">;
 type MapMethods = Pick<Entries, "get" | "put" | "delete">;
 
 /**
@@ -54,7 +54,6 @@ export class StateChecksums {
       query: service.query.bind(service),
       ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
       readsWithSlot: service.readsWithSlot,
-      orderedReads: service.orderedReads,
       state: this.#observeState(service.state),
     };
   }
@@ -85,15 +84,9 @@ export class StateChecksums {
   }
 
   #observeMap(state: PagedState): MapMembers {
-    let observed: Entries | undefined;
-    const observe = (entries: Entries): Entries => {
-      observed ??= this.#observeEntries(entries);
-      return observed;
-    };
     return {
-      copyInto: (entries, count) => state.copyInto?.(observe(entries), count) ?? false,
       moveInto: (entries) => {
-        state.moveInto?.(observe(entries));
+        state.moveInto?.(this.#observeEntries(entries));
         this.#writesChecksum = 0;
       },
     };

@@ -11,7 +11,7 @@ import { PassThrough } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { Worker } from "node:worker_threads";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Resource } from "@destiny/core/service/interface/resources";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";

@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/define-service";
+import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { pagesOf } from "@destiny/core/service/versions/convertible";

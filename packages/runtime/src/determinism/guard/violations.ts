@@ -84,7 +84,6 @@ export const VIOLATION_GUARD: FunctionGuard = {
   call: (code) => (policy.runner ? policy.runner.call(code) : runChecked({}, code)),
   pure: (code) => (policy.runner ? policy.runner.pure(code) : runChecked({}, code)),
   isComparedByNode: (callee) => isCalledFrom(/^node:internal\/util\/comparisons$/, callee),
-  takesFalsyIssues: () => true,
 };
 
 /** Runs a function once, and throws its first violation. */

@@ -2,7 +2,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import type { Service } from "@destiny/core/service/interface/service";
 import type { KeyRange, StateObserver } from "@destiny/core/service/interface/state-observer";
-import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { withoutVersion } from "@destiny/core/service/interface/version-tag";
 import { withDetails } from "@destiny/core/service/values/failure-details";
 import { failureText } from "@destiny/core/service/values/failure-text";
@@ -162,7 +162,7 @@ export class DependenceCheck {
   #createCopy(): Service {
     const { line } = this.#service.evaluate();
     const copy = present(line[this.#service.version.place], "the running version").create();
-    tellLevels(copy.state, this.#service.levels, { continues: true });
+    tellLevel(copy.state, this.#service.levels, { continues: true });
     return copy;
   }
 }

@@ -1,7 +1,6 @@
 // Applies the limits of a call to a user's functions, also in background steps.
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
-import { ZOD_MINORS } from "@destiny/core/service/values/constraints/zod-constraint";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { sizeMeter } from "../../determinism/built-ins/size-meter.ts";
 import { throwingSnapshot } from "./counted-errors.ts";
@@ -60,7 +59,6 @@ export function countingGuard(inner: FunctionGuard): FunctionGuard {
     count: countSteps,
     countSize: countSizeSteps,
     countsSizes: () => meter.call !== undefined,
-    newestZod: () => ZOD_MINORS.newest,
     isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
   } satisfies FunctionGuard);
 }

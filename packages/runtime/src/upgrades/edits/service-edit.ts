@@ -2,7 +2,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState } from "@destiny/core/service/interface/service";
-import { tellLevels } from "@destiny/core/service/interface/tell-levels";
+import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { joinPages } from "@destiny/core/service/storage/snapshot-pages";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import { rulesIn, type StoredForm } from "@destiny/core/service/versions/conversion";
@@ -157,7 +157,7 @@ function createState(
 ): PagedState {
   const { state } = version.create();
   allowing(version.allow ?? [], () =>
-    runGuarded(undefined, () => tellLevels(state, parametersOf(epoch), { founding, continues })),
+    runGuarded(undefined, () => tellLevel(state, parametersOf(epoch), { founding, continues })),
   );
   return state;
 }

@@ -216,7 +216,7 @@ export class RunningInvocation implements Invocation {
     let bytes = this.#eventBytes + type.length + key.length + data.length;
     let readers: ServiceEvent["readers"];
     if (named !== undefined) {
-      readers = checkReaders(named, true);
+      readers = checkReaders(named);
       // The log stores each text after its length.
       for (const text of readers.flatMap(textsOfReader)) bytes += 4 + encodeUtf8(text).length;
     }

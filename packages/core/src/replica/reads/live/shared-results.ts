@@ -1,7 +1,7 @@
 import { BoundedMap } from "../../../kernel/containers/bounded-map.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { type Parameters, reliesOnRealm } from "../../../parameters.ts";
-import { readsWithSlotOf, type Service } from "../../../service/interface/service.ts";
+import type { Service } from "../../../service/interface/service.ts";
 import { WORK, type WorkMeter } from "../../../service/values/work.ts";
 import { NEEDS_SLOT } from "../../../wire/clients/live-messages.ts";
 import { decodeOutcome, encodeOutcome, type Outcome } from "../../../wire/clients/reply.ts";
@@ -61,7 +61,7 @@ export function nameOf(subject: Digest, caller: Caller, parts: number): string {
 }
 
 export interface SharedResultsOptions {
-  readonly service: Pick<Service, "state" | "readsWithSlot" | "orderedReads">;
+  readonly service: Pick<Service, "state" | "readsWithSlot">;
   readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
   readonly runner: Pick<
     OperationRunner,
@@ -91,7 +91,7 @@ export class SharedResults {
     // Outside the realm, a query may take entries from a cache that commands keep current.
     const isObserved = reliesOnRealm(parameters) && service.state.observe !== undefined;
     // A service can also run outside the realm against the epoch's parameters, and then gets no vouches either.
-    this.#sharesSingleReads = isObserved && readsWithSlotOf(service)?.verified !== true;
+    this.#sharesSingleReads = isObserved && service.readsWithSlot?.verified !== true;
     this.#dependencies = new Dependencies(isObserved, (result) => {
       this.#uncache(result);
       for (const follower of result.followers) follower.onOutdated();

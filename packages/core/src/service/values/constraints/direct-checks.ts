@@ -1,4 +1,4 @@
-// With the rule `countedSizes`, a value that satisfies its schema's constraint is accepted without a run of the schema.
+// In a counted call, a value that satisfies its schema's constraint is accepted without a run of the schema.
 // Every refusal, and every output that differs from the value, still comes from the schema (docs/adr/metering.md).
 import { type CheckedData, checkData } from "../checked-data.ts";
 import { countsSizes } from "../function-guard.ts";

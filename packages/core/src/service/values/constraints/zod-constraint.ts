@@ -1,6 +1,6 @@
 // Reads the definitions that Zod keeps in `_zod.def`. One class, check or option that is not listed here leaves the
 // whole schema to Zod. The lists decide the counted work, so a change to them needs a new feature level.
-import { countSize, functionGuard } from "../function-guard.ts";
+import { countSize } from "../function-guard.ts";
 import type { StandardSchema } from "../standard-schema.ts";
 import type { Bounds, Constraint } from "./constraint.ts";
 import {
@@ -27,8 +27,8 @@ interface Zod extends StandardSchema {
   };
 }
 
-/** The minor versions of Zod 4 for which the lists hold. Feature level 8 knows only the oldest. */
-export const ZOD_MINORS = { oldest: 6, newest: 7 } as const;
+/** The minor versions of Zod 4 for which the lists hold. */
+const ZOD_MINORS = { oldest: 6, newest: 7 } as const;
 
 /** The size steps for reading one schema or check. */
 const READING_STEPS = 400;
@@ -122,8 +122,7 @@ class Reader {
 
 /** Another minor version may give the same definition another meaning. */
 function isKnown({ major, minor }: Zod["_zod"]["version"]): boolean {
-  const newest = functionGuard().newestZod?.() ?? ZOD_MINORS.newest;
-  return major === 4 && minor >= ZOD_MINORS.oldest && minor <= newest;
+  return major === 4 && minor >= ZOD_MINORS.oldest && minor <= ZOD_MINORS.newest;
 }
 
 function withoutChecks(schema: Zod, inner: (part: Zod) => Constraint): Constraint {

@@ -1,2 +1,0 @@
-// biome-ignore-all lint/performance: released programs import this path.
-export * from "./defining/define-service.ts";
