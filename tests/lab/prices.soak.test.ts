@@ -31,11 +31,11 @@ test.runIf(isLinux)(
 );
 
 test.runIf(isLinux)(
-  "the search reaches the functions of a sealed value, and finds one that level 8 does not count",
+  "the search reaches the functions of a sealed value, and finds a call that exceeds a low bound",
   { timeout: 300_000 },
   async ({ signal }) => {
     const only = String.raw`^export destiny\.sealed\(\)\.readersOf`;
-    const { status, output } = await searched(signal, ["--only", only, "--rounds", "1", "--level", "8"]);
+    const { status, output } = await searched(signal, ["--only", only, "--rounds", "1", "--margin", "0.02"]);
     expect(output).toContain("too cheap: export destiny.sealed().readersOf");
     expect(status).toBe(1);
   },
@@ -43,24 +43,10 @@ test.runIf(isLinux)(
 
 // Other work on the machine only makes a call slower. The margin is for a processor whose steps take 2 ns.
 test.runIf(isLinux)(
-  "operations that level 8 prices far too high count less than fifteen times their cost",
+  "everyday operations count less than fifteen times their cost",
   { timeout: 300_000 },
   ({ signal }) => {
     const only = String.raw`^everyday .*(ids\[2\]|"Z"|"depot"|toDateString|Math.max)`;
     return expectNoFault(signal, 4, "--only", only, "--rounds", "1", "--margin", "5");
   },
-);
-
-test.runIf(isLinux)("no case counts more than at level 8", { timeout: 300_000 }, ({ signal }) =>
-  expectNoFault(
-    signal,
-    10,
-    "--counts",
-    "--only",
-    "^(everyday|syntax|built-in) ",
-    "--draws",
-    "2",
-    "--rounds",
-    "0.05",
-  ),
 );

@@ -1,7 +1,6 @@
 // Runs a test in a service's realm: as it is written, or as a replica rewrites it.
 import { setImmediate } from "node:timers/promises";
 import { Script, SourceTextModule } from "node:vm";
-import { NEWEST_FEATURE_LEVEL } from "../../packages/core/dist/kernel/rules.js";
 import { callLimitsOf } from "../../packages/core/dist/service/interface/call-limits.js";
 import { CountedCall } from "../../packages/runtime/dist/realm/metering/meter.js";
 import { ModuleGraph, textOf } from "../../packages/runtime/dist/realm/module-graph.js";
@@ -9,7 +8,6 @@ import { ModuleInstances } from "../../packages/runtime/dist/realm/module-instan
 import { Realm } from "../../packages/runtime/dist/realm/realm.js";
 import { HARNESS } from "./suite.mjs";
 
-const NEWEST_RULES = { isCounted: true, level: NEWEST_FEATURE_LEVEL, markedMembers: true };
 const LIMITS = callLimitsOf({ work: 60_000_000 });
 const GLOBALS = [...HARNESS.matchAll(/^(?:function|var) ([\w$]+)/gm)].map(([, name]) => name);
 const INSTALL_HARNESS = new Script(
@@ -23,7 +21,7 @@ let realm = new Realm(false);
 /** Loads the modules as a replica does, within a counted call. */
 export function rewritten(modules) {
   const graph = new ModuleGraph(modules);
-  const instances = new ModuleInstances(graph, realm, NEWEST_RULES);
+  const instances = new ModuleInstances(graph, realm, true);
   const harness = realm.replaceGlobals({});
   realm.enter(instances);
   realm.replaceGlobals(harness);
@@ -79,7 +77,7 @@ export async function failureOf({ modules, error, isAsync }, load) {
   } catch {
     realm = new Realm(false);
   }
-  realm.enter({ compilation: {} });
+  realm.enter({ isCounted: false });
   const done = new Promise((resolve, reject) =>
     realm.functionOf(INSTALL_HARNESS)((failure) => (failure ? reject(failure) : resolve())),
   );

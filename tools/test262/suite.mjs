@@ -30,9 +30,15 @@ export function* casesOf(pattern) {
     const test = { name, error, isAsync: flags.includes("async") };
     // A service cannot call import() from CommonJS.
     if (!flags.includes("module") && !name.includes("dynamic-import"))
-      yield { ...test, modules: [{ path: "/test.cjs", content: text, imports: {}, exports: [] }] };
+      yield { ...test, modules: packageOf(text) };
     if (!/noStrict|raw/.test(flags)) yield { ...test, modules: modulesOf(name) };
   }
+}
+
+/** A script as CommonJS in a package, because the program's own files run in strict mode. */
+function packageOf(content) {
+  const entry = { path: "/entry.cjs", content: 'require("test")', imports: { "require test": "/test.cjs" } };
+  return [entry, { path: "/test.cjs", content, imports: {} }].map((each) => ({ ...each, exports: [] }));
 }
 
 /** A test and the files that it names. The paths are numbers, because the runtime keeps the code of each path. */

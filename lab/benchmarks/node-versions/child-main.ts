@@ -1,4 +1,4 @@
-// The process in which one version of Node runs the cases. Its arguments are a checkout and a feature level.
+// The process in which one version of Node runs the cases. Its argument is a checkout.
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { type Execute, place } from "../prices/build.ts";
 

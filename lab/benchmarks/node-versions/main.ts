@@ -11,7 +11,6 @@ import { programOf } from "./program.ts";
 interface Options {
   readonly short?: true;
   readonly only?: string;
-  readonly level?: string;
   readonly checkout?: string;
   readonly examples: string;
 }
@@ -20,8 +19,7 @@ const command: Command = new Command("npm run bench -- node-versions")
   .argument("<node...>", "the programs of the other versions of Node")
   .option("--short", "draws fewer cases, and a sample of the code points from U+3800 on")
   .option("--only <pattern>", 'a pattern for "SUBJECT EXPRESSION", such as ^Math')
-  .option("--level <number>", "the feature level (default: the build's newest)")
-  .option("--checkout <folder>", "another built checkout")
+  .option("--checkout <folder>", "another built checkout of this release")
   .option("--examples <number>", "the most differences that are shown for one expression", "2")
   .parse();
 const options = command.opts<Options>();
@@ -44,7 +42,7 @@ function report(subject: string, { source, outcomes }: Difference, versions: rea
     print(`  ${versions.filter((_, at) => outcomes[at] === outcome).join(" ")}: ${escaped(outcome)}`);
 }
 
-const start = (): Nodes => new Nodes([process.execPath, ...command.args], checkout, options.level);
+const start = (): Nodes => new Nodes([process.execPath, ...command.args], checkout);
 let nodes = start();
 process.on("exit", () => nodes.stop());
 for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => process.exit(130));

@@ -26,12 +26,12 @@ function answerOf(child: ChildProcess, request: unknown[]): Promise<unknown> {
 export class Nodes {
   readonly #children: readonly ChildProcess[];
 
-  constructor(programs: readonly string[], checkout: string, level = "") {
+  constructor(programs: readonly string[], checkout: string) {
     const execArgv = ["--no-warnings", "--import", pathOf("../../../tools/typescript-sources.mjs")];
     // Cases print.
     const stdio = ["ignore", "ignore", "ignore", "ipc"] as const;
     this.#children = programs.map((execPath) =>
-      fork(pathOf("child-main.ts"), [checkout, level], { execPath, execArgv, stdio: [...stdio] }),
+      fork(pathOf("child-main.ts"), [checkout], { execPath, execArgv, stdio: [...stdio] }),
     );
   }
 

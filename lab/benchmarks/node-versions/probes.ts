@@ -1,6 +1,6 @@
 // What is compared: general cases for each name in listed-globals.txt, and further cases for what reads a format.
 import { readFileSync } from "node:fs";
-import { packageFileOf } from "../prices/checkout-file.ts";
+import { join } from "node:path";
 import { FORMAT_CASES } from "./format-cases.ts";
 import { itemsOf, listed, type Pool, poolsOf } from "./operands.ts";
 
@@ -81,7 +81,7 @@ export function probesOf(
     const count = Math.min(all, Math.max(drawn, ...sizes.filter((size) => size <= complete)));
     return { subject, expression, pools: names, count };
   };
-  const list = readFileSync(packageFileOf(checkout, "runtime/src/realm/listed-globals.txt"), "utf8");
+  const list = readFileSync(join(checkout, "packages/runtime/src/realm/listed-globals.txt"), "utf8");
   const general = itemsOf(list).flatMap((line) => {
     const [path = "", names = ""] = line.split(": ");
     return names

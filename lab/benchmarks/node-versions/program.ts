@@ -41,7 +41,7 @@ export function programOf(probes: readonly Probe[], pools: Record<string, Pool>)
     const probes = JSON.parse(${JSON.stringify(JSON.stringify(table))});
     const outcomesOf = (at, from, to) => Array.from({ length: to - from }, (_, next) => outcomeOf(probes[at], from + next));
     export default defineService({
-      name: "prices", rules: "0.7", initial: () => ({}), limits: { work: 4_000_000 },
+      name: "prices", initial: () => ({}), limits: { work: 4_000_000 },
       commands: {
         digest(_, [at, from, to]) {
           const outcomes = outcomesOf(at, from, to);

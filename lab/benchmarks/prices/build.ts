@@ -1,9 +1,9 @@
 // Runs a program with the realm, the guard and the operation runner of a built checkout.
 
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Outcome } from "@destiny/core/wire/clients/reply";
 import type { ProgramModule } from "@destiny/runtime/program/version-file/program-module";
-import { packageFileOf } from "./checkout-file.ts";
 
 interface Modules {
   "core/kernel/rules": typeof import("@destiny/core/kernel/rules");
@@ -15,14 +15,16 @@ interface Modules {
   "core/state-tree/node-store": typeof import("@destiny/core/state-tree/node-store");
   "core/state-tree/state-tree": typeof import("@destiny/core/state-tree/state-tree");
   "crypto/hash/sha256": typeof import("@destiny/crypto/hash/sha256");
-  "runtime/rule-sets/placement": typeof import("@destiny/runtime/rule-sets/placement");
+  "runtime/placement/placement": typeof import("@destiny/runtime/placement/placement");
   "runtime/realm/metering/meter": typeof import("@destiny/runtime/realm/metering/meter");
   "runtime/execution/guard-service": typeof import("@destiny/runtime/execution/guard-service");
+  "runtime/execution/guard-process": typeof import("@destiny/runtime/execution/guard-process");
+  "runtime/realm/realm-service": typeof import("@destiny/runtime/realm/realm-service");
 }
 
-const [checkout = "", level, limitsLevel] = process.argv.slice(2);
+const [checkout = ""] = process.argv.slice(2);
 const load = <Name extends keyof Modules>(name: Name): Promise<Modules[Name]> =>
-  import(pathToFileURL(packageFileOf(checkout, `${name.replace("/", "/dist/")}.js`)).href);
+  import(pathToFileURL(join(checkout, "packages", `${name.replace("/", "/dist/")}.js`)).href);
 
 const { NEWEST_FEATURE_LEVEL } = await load("core/kernel/rules");
 const { OperationRunner } = await load("core/replica/execution/operation-runner");
@@ -33,25 +35,16 @@ const { HotNodes } = await load("core/state-tree/hot-nodes");
 const { MemoryNodes } = await load("core/state-tree/node-store");
 const { StateTree } = await load("core/state-tree/state-tree");
 const { digestOf } = await load("crypto/hash/sha256");
-const { hostingOf } = await load("runtime/rule-sets/placement");
-const {
-  CountedCall,
-  meter,
-  STEPS_PER_UNIT,
-  SIZE_MARGIN = 1,
-  OWN_MARGIN,
-} = await load("runtime/realm/metering/meter");
+const { placeInRealm } = await load("runtime/placement/placement");
+const { CountedCall, meter, STEPS_PER_UNIT, SIZE_MARGIN, OWN_MARGIN } = await load(
+  "runtime/realm/metering/meter",
+);
 const { guardService } = await load("runtime/execution/guard-service");
+const { useCommonSettings } = await load("runtime/execution/guard-process");
+const { RealmService } = await load("runtime/realm/realm-service");
 
-const LEVELS = {
-  featureLevel: level ? Number(level) : NEWEST_FEATURE_LEVEL,
-  ...(limitsLevel && { limitsLevel: Number(limitsLevel) }),
-};
-if (LEVELS.featureLevel < 7 || LEVELS.featureLevel > NEWEST_FEATURE_LEVEL)
-  throw new Error(
-    `${checkout} counts work at levels 7 to ${NEWEST_FEATURE_LEVEL}, and not at level ${level}`,
-  );
-const VERSION = { name: "prices", version: "1", rules: "0.7", allow: [] } as const;
+const LEVELS = { featureLevel: NEWEST_FEATURE_LEVEL };
+const VERSION = { name: "prices", version: "1" };
 const CALLER = digestOf(Uint8Array.of(1));
 const OCCASION = { caller: CALLER, origin: CALLER, isScheduled: false, seq: 1, entry: 0, time: 1.8e12 };
 
@@ -66,11 +59,9 @@ export interface Ending {
   plainShare: number;
   /** All that the call has counted, in steps. */
   steps: number;
-  /** The part of `steps` that is counted for Destiny's own functions and its library for URLs. */
-  ownSteps: number;
 }
 
-let ending: Ending = { isAtLimit: false, share: 0, plainShare: 0, steps: 0, ownSteps: 0 };
+let ending: Ending = { isAtLimit: false, share: 0, plainShare: 0, steps: 0 };
 let work = { units: 0 };
 
 type Call = InstanceType<typeof CountedCall>;
@@ -80,45 +71,32 @@ function noteCount({ failure }: Call): void {
   const limit = meter.limits.workMax * STEPS_PER_UNIT;
   const plainSteps = meter.steps + work.units * STEPS_PER_UNIT;
   const margin = SIZE_MARGIN + (meter.ownSteps > 0 ? OWN_MARGIN : 0);
-  ending.ownSteps = meter.ownSteps ?? 0;
-  ending.steps = plainSteps + (meter.sizeSteps ?? 0) + ending.ownSteps;
+  ending.steps = plainSteps + meter.sizeSteps + meter.ownSteps;
   ending.plainShare = plainSteps / limit;
   ending.share = Math.max(ending.plainShare, ending.steps / limit / margin);
   ending.isAtLimit = failure !== undefined;
 }
 
-// Version 0.7.0 has `run` in place of `end`.
-const { end, run } = CountedCall.prototype as Call & { run(code: () => unknown): unknown };
-Object.assign(CountedCall.prototype, {
-  end(this: Call): void {
-    noteCount(this);
-    end.call(this);
-  },
-  run(this: Call, code: () => unknown): unknown {
-    return run.call(this, () => {
-      try {
-        return code();
-      } finally {
-        noteCount(this);
-      }
-    });
-  },
-});
+const { end } = CountedCall.prototype;
+CountedCall.prototype.end = function (this: Call): void {
+  noteCount(this);
+  end.call(this);
+};
 
 /** Runs an encoded command or query. */
 export type Execute = (operation: Uint8Array) => Ending;
 
 /** Loads a program, and returns the function that starts its service with an empty state. */
 export function place(modules: readonly ProgramModule[]): () => Execute {
-  hostingOf(VERSION).useBuiltIns(LEVELS, VERSION.rules);
-  const placed = hostingOf(VERSION).place(() => modules, VERSION as never, LEVELS);
+  useCommonSettings();
+  const placed = placeInRealm(() => modules, VERSION as never);
   if (typeof placed !== "object") throw new Error(`the cases cannot be loaded: ${placed}`);
   return () => {
     const empty = new Schedule(
       { get: () => undefined, put: () => false, delete: () => false, entries: () => [] },
       true,
     );
-    const service = guardService(new placed.Service(placed), LEVELS, () => undefined, { isInRealm: true });
+    const service = guardService(new RealmService(placed), LEVELS, () => undefined, { isInRealm: true });
     const tree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
     service.state.moveInto?.(new PartEntries(tree, Part.Map));
     const runner = new OperationRunner({
@@ -137,7 +115,7 @@ export function place(modules: readonly ProgramModule[]): () => Execute {
     });
     return (operation) => {
       work = Object.assign(runner.work, { units: 0 });
-      ending = { isAtLimit: false, share: 0, plainShare: 0, steps: 0, ownSteps: 0 };
+      ending = { isAtLimit: false, share: 0, plainShare: 0, steps: 0 };
       return Object.assign(ending, { outcome: runner.runOne(operation, OCCASION, 0) });
     };
   };

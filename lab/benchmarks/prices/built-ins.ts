@@ -1,7 +1,7 @@
 // An operation for each name in listed-globals.txt, which a test keeps equal to what a service can reach.
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { type Choose, itemsOf, type Operation } from "./case.ts";
-import { packageFileOf } from "./checkout-file.ts";
 import { caseOf } from "./operands.ts";
 
 /** Instances of the classes for which `new` without arguments gives no large one. */
@@ -92,7 +92,7 @@ function expressionOf(path: string): string {
 
 /** The listed built-ins of a checkout. */
 export function builtInsOf(checkout: string): Operation[] {
-  const listed = readFileSync(packageFileOf(checkout, "runtime/src/realm/listed-globals.txt"), "utf8");
+  const listed = readFileSync(join(checkout, "packages/runtime/src/realm/listed-globals.txt"), "utf8");
   return itemsOf(listed).flatMap((line) => {
     const [path = "", names = ""] = line.split(": ");
     return names.split(" ").map(

@@ -1,4 +1,4 @@
-// The process in which cases run. Its arguments are a checkout, a feature level and the parameter `limitsLevel`.
+// The process in which cases run. Its argument is a checkout.
 import { type Execute, place } from "./build.ts";
 import type { Case, Family } from "./case.ts";
 import { programOf } from "./program.ts";

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { fileURLToPath } from "node:url";
-import { Command, InvalidArgumentError, Option } from "commander";
+import { Command, InvalidArgumentError } from "commander";
 import { builtInsOf } from "./built-ins.ts";
 import { FAMILIES, type Operation, tagOf } from "./case.ts";
 import { EVERYDAY } from "./everyday.ts";
@@ -15,9 +15,8 @@ import { Search } from "./search.ts";
 import { SYNTAX } from "./syntax.ts";
 import { processorSeconds } from "./watched-child.ts";
 
-type Options = Record<"seed" | "seconds" | "draws" | "margin", number> & { counts?: true } & Partial<
-    Record<"rounds" | "level" | "compare", number> & Record<"only" | "case" | "checkout" | "resume", string>
-  >;
+type Options = Record<"seed" | "seconds" | "draws" | "margin", number> &
+  Partial<Record<"rounds", number> & Record<"only" | "case" | "checkout" | "resume", string>>;
 
 function positive(text: string): number {
   if (!(Number(text) > 0)) throw new InvalidArgumentError("It must be a number above 0.");
@@ -35,11 +34,8 @@ const command: Command = new Command("npm run bench -- prices")
   .option("--draws <number>", "the cases of an operation in one turn", positive, 16)
   .option("--only <pattern>", `a pattern for "FAMILY NAME"; the families are ${FAMILIES.join(", ")}`)
   .option("--case <id>", "measures one case")
-  .option("--level <number>", "the feature level (default: the build's newest)", positive)
-  .option("--compare <level>", "also finds calls that a raise from this level would break", positive)
-  .addOption(new Option("--counts", "only compares the counts with those of level 8").implies({ compare: 8 }))
   .option("--margin <factor>", "multiplies the bounds of 1 s, 200 MB and a threefold price", positive, 1)
-  .option("--checkout <folder>", "another built checkout")
+  .option("--checkout <folder>", "another built checkout of this release")
   .option("--resume <file>", "keeps the progress in this file, and continues from it")
   .parse();
 const { seconds, rounds = Number.POSITIVE_INFINITY, resume, ...options } = command.opts<Options>();
@@ -59,11 +55,7 @@ function savedProgress(): Progress {
 const progress = savedProgress();
 const secondsBefore = progress.seconds;
 const bound = { millis: 1_000 * options.margin, megabytes: 200 * options.margin };
-const target = { checkout, level: options.level, bound };
-const search = new Search(target, progress, {
-  comparedLevel: options.compare,
-  excessMax: 3 * options.margin,
-});
+const search = new Search({ checkout, bound }, progress, 3 * options.margin);
 
 function save(): void {
   progress.seconds = secondsBefore + processorSeconds();
@@ -98,7 +90,7 @@ async function continueRound(operations: readonly Operation[]): Promise<void> {
     for (const operation of batch) {
       if (isOver(operations)) return;
       const own = cases.filter((each) => each.operation === titleOf(operation));
-      await (options.counts ? search.compare(own) : search.examine(own));
+      await search.examine(own);
       progress.turns += 1;
       save();
     }
@@ -115,7 +107,7 @@ if (options.case === undefined) {
   search.child.use(drawn.family, [drawn]);
   await search.examine([drawn], true);
 }
-await search.stop();
+await search.child.stop();
 save();
 process.stdout.write(`${summaryOf(progress, operations.length)}\n`);
 process.exitCode = progress.findings.some(isFault) ? 1 : 0;

@@ -48,7 +48,7 @@ export function programOf(family: Family, cases: readonly Case[]): ProgramModule
     let prepared, results, serial = 1e6;
     const run = (state, n, context) => prepared(state, n, context, (results = []));
     export default defineService({
-      name: "prices", rules: "0.7", ${family === "collection" ? COLLECTIONS : "initial: () => ({})"},
+      name: "prices", ${family === "collection" ? COLLECTIONS : "initial: () => ({})"},
       ${cases.some(({ isUnlimited }) => isUnlimited) ? "limits: { work: 60e6 }," : ""}
       queries: { read: run },
       commands: {

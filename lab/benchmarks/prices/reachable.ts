@@ -1,7 +1,7 @@
 // Finds the functions and getters of Destiny that a service can reach, by a walk inside the realm of a checkout.
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { chooserOf, type Family } from "./case.ts";
-import { packageFileOf } from "./checkout-file.ts";
 import { withValues } from "./operands.ts";
 import type { WatchedChild } from "./watched-child.ts";
 
@@ -126,7 +126,7 @@ export async function reachableIn(
   child: WatchedChild,
   roots: readonly Root[],
 ): Promise<Member[]> {
-  const script = readFileSync(packageFileOf(checkout, "runtime/dist/realm/inside.cjs"), "utf8");
+  const script = readFileSync(join(checkout, "packages/runtime/dist/realm/inside.cjs"), "utf8");
   const words = [...new Set(script.match(/\b[a-z]\w*(?=[:(,])/g))];
   child.use(
     "collection",

@@ -11,7 +11,7 @@ export interface Call extends Measured {
 
 /** A call with a wrong price. */
 export interface Finding extends Call {
-  readonly kind: "too cheap" | "too dear" | "newly refused" | "dearer";
+  readonly kind: "too cheap" | "too dear";
 }
 
 /** What a search has done so far. */
@@ -83,6 +83,6 @@ export function summaryOf(
     `\n${counts.cases} cases of ${Object.values(fitted).filter(Boolean).length} operations (of ${operations}) were screened ` +
       `in ${counts.seconds.toFixed(0)} processor seconds; ${counts.skipped} more did not fit their operation.`,
     ...describeTimes(everydayMillis),
-    `${counts.measured} whole calls were measured. Findings: ${count("too cheap")}, ${count("newly refused")}, ${count("dearer")}, ${count("too dear")}.`,
+    `${counts.measured} whole calls were measured. Findings: ${count("too cheap")}, ${count("too dear")}.`,
   ].join("\n");
 }

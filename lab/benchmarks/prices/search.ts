@@ -2,18 +2,11 @@
 import { type Case, type Family, sourceOf } from "./case.ts";
 import { type Call, describeCall, type Finding, noteCall, type Progress } from "./report.ts";
 import type { Estimate } from "./screen.ts";
-import { type Cost, excessOf, type Measured, type Subject } from "./subject.ts";
+import { type Cost, excessOf } from "./subject.ts";
 import { type Target, WatchedChild } from "./watched-child.ts";
 
-/** The level whose versions keep more room for sizes, and the calls that must then go on passing. */
-const KEPT_LEVEL = 7;
-const PROMISED: Cost = { millis: 1_000, megabytes: 200 };
 /** With more repetitions on one operand, V8 has probably moved the operation out of the loop. */
 const DEAR_REPETITIONS_MAX = 1_000;
-/** The cases that use none of Destiny's own functions, some of which level 8 does not count. */
-const LANGUAGE: readonly Family[] = ["syntax", "built-in", "everyday"];
-const COMPARED_SIZES = [8, 4_096];
-const SAMPLED_REPETITIONS = 256;
 /** More than any limit allows. */
 const ENDLESS = 1e9;
 
@@ -25,79 +18,38 @@ export interface Drawn extends Case {
   readonly at: number;
 }
 
-interface Judging {
-  /** The level from which a raise must break no call. */
-  readonly comparedLevel: number | undefined;
-  /** The factor from which a price is too high. */
-  readonly excessMax: number;
-}
-
 type Suspect = Estimate & { readonly drawn: Drawn };
 
 const ratio = (cost: Cost, bound: Cost): number =>
   Math.max(cost.millis / bound.millis, cost.megabytes / bound.megabytes);
 
-type Count = ReturnType<Subject["count"]> | Measured;
-
-/** Undefined unless a call that passes at the compared level counts more now. */
-function describeRise(before: Count, now: Count): string | undefined {
-  if (before === null || "end" in before) return undefined;
-  // Level 8 neither counts Destiny's own functions, nor has the library for URLs.
-  if (now !== null && !("end" in now) && now.ownSteps > 0) return undefined;
-  const isKept =
-    now !== null && !("end" in now) && now.steps <= before.steps && now.plainShare <= before.plainShare;
-  return isKept ? undefined : `${now?.steps ?? "too many"} steps, and ${before.steps} at the compared level`;
-}
-
 /** Adds to a {@link Progress}, and prints each finding. */
 export class Search {
   /** The process that has the batch. */
   readonly child: WatchedChild;
-  /** Runs a version that has come into force at {@link KEPT_LEVEL}. */
-  readonly #raised: WatchedChild;
-  readonly #comparedLevel: number | undefined;
   readonly #excessMax: number;
-  readonly #earlier: WatchedChild | undefined;
   readonly #target: Target;
   readonly #progress: Progress;
 
-  constructor(target: Target, progress: Progress, { comparedLevel, excessMax }: Judging) {
-    this.#comparedLevel = comparedLevel;
+  /** `excessMax` is the factor from which a price is too high. */
+  constructor(target: Target, progress: Progress, excessMax: number) {
     this.#excessMax = excessMax;
     this.#target = target;
     this.#progress = progress;
     this.child = new WatchedChild(target);
-    this.#raised = new WatchedChild({ ...target, limitsLevel: KEPT_LEVEL });
-    this.#earlier = comparedLevel ? new WatchedChild({ ...target, level: comparedLevel }) : undefined;
   }
 
   /** Examines cases of one operation. `isForced` makes each case a suspect. */
   async examine(cases: readonly Drawn[], isForced = false): Promise<void> {
     const found = (): Finding[] =>
       this.#progress.findings.filter((each) => each.operation === cases[0]?.operation);
-    const lacks = (kind: Finding["kind"]): boolean => !found().some((each) => each.kind === kind);
     // Each further case of such an operation would cost a process.
     if (found().some(({ end }) => end === "was stopped" || end === "crashed")) return;
     const all = await (cases[0]?.sizes ? this.#exhaust(cases[0]) : this.#screen(cases));
     all.sort((a, b) => b.millis - a.millis);
     if (found().filter(({ kind }) => kind === "too cheap").length < 2)
       await this.#findCheap(all, isForced ? 0 : 0.9);
-    if (lacks("too dear")) await this.#findDear(all);
-    if (this.#earlier === undefined || !(lacks("newly refused") && lacks("dearer"))) return;
-    await (this.#comparedLevel === KEPT_LEVEL
-      ? this.#findRefused(all, this.#earlier)
-      : this.#findDearer(cases, this.#earlier));
-  }
-
-  /** Only compares the counts of one operation's cases with those at the compared level. */
-  async compare(cases: readonly Drawn[]): Promise<void> {
-    this.#progress.cases += cases.length;
-    for (const { operation } of cases) this.#progress.fitted[operation] = true;
-    if (this.#earlier !== undefined) await this.#findDearer(cases, this.#earlier);
-  }
-
-  async stop(): Promise<void> {
-    await Promise.all([this.child, this.#raised, this.#earlier].map((child) => child?.stop()));
+    if (!found().some(({ kind }) => kind === "too dear")) await this.#findDear(all);
   }
 
   async #screen(cases: readonly Drawn[]): Promise<Suspect[]> {
@@ -117,7 +69,10 @@ export class Search {
     return suspects;
   }
 
-  async #measure(child: WatchedChild, { drawn, size, repetitions }: Suspect): Promise<Call> {
+  async #measure(
+    child: WatchedChild,
+    { drawn, size, repetitions }: Pick<Suspect, "drawn" | "size" | "repetitions">,
+  ): Promise<Call> {
     if (child !== this.child) child.use(drawn.family, [drawn]);
     const measured = await child.ask("measure", child === this.child ? drawn.at : 0, size, repetitions);
     return {
@@ -171,45 +126,6 @@ export class Search {
     return isAbove(call, 1);
   }
 
-  /** Takes as many repetitions as level 7 may answer in time, for the case that then has the most size steps. */
-  async #findRefused(all: readonly Suspect[], earlier: WatchedChild): Promise<void> {
-    const scaleOf = ({ plainShare = 1, ...cost }: Suspect): number =>
-      Math.min(0.8 / plainShare, 1 / ratio(cost, PROMISED));
-    const [most] = all.filter((each) => scaleOf(each) > 1).sort((a, b) => scaleOf(b) - scaleOf(a));
-    if (most === undefined) return;
-    const suspect = { ...most, repetitions: Math.floor(scaleOf(most) * most.repetitions) };
-    const before = await this.#measure(earlier, suspect);
-    if (before.end !== "returned" || ratio(before, PROMISED) > 1) return;
-    const call = await this.#measure(this.#raised, suspect);
-    const source = [...call.source, `at the compared level it returns after ${before.millis.toFixed(0)} ms`];
-    if (call.end !== "returned") this.#report({ ...call, source, kind: "newly refused" });
-  }
-
-  async #findDearer(cases: readonly Drawn[], earlier: WatchedChild): Promise<void> {
-    const compared = cases.filter((each) => LANGUAGE.includes(each.family));
-    if (compared[0] !== undefined) earlier.use(compared[0].family, compared);
-    const calls = compared.flatMap((drawn, at) =>
-      (drawn.sizes ?? COMPARED_SIZES).map((size) => ({ drawn, at, size })),
-    );
-    for (const { drawn, at, size } of calls) {
-      const riseIn = async (repetitions: number): Promise<string | undefined> =>
-        describeRise(
-          await earlier.ask("count", at, size, repetitions),
-          await this.child.ask("count", drawn.at, size, repetitions),
-        );
-      // The price of a search in a text depends on samples, which differ between levels.
-      const rise = (await riseIn(2)) && (await riseIn(SAMPLED_REPETITIONS));
-      if (rise === undefined) continue;
-      const call = await this.#measure(this.child, {
-        ...PROMISED,
-        drawn,
-        size,
-        repetitions: SAMPLED_REPETITIONS,
-      });
-      return this.#report({ ...call, source: [...call.source, rise], kind: "dearer" });
-    }
-  }
-
   /** A call that its other steps have stopped would fail at any price. */
   #isDear(call: Parameters<typeof excessOf>[0] & Pick<Call, "plainShare">): boolean {
     return (call.plainShare ?? 1) < 1 && excessOf(call) > this.#excessMax;
@@ -227,7 +143,7 @@ export class Search {
     this.#progress.cases += 1;
     this.#progress.fitted[drawn.operation] = true;
     for (const size of drawn.sizes ?? []) {
-      const call = await this.#measure(this.child, { ...PROMISED, drawn, size, repetitions: ENDLESS });
+      const call = await this.#measure(this.child, { drawn, size, repetitions: ENDLESS });
       if (call.end === "threw" || call.end === "had no operands") throw new Error(describeCall(call));
       noteCall(this.#progress, call);
       this.#progress.everydayMillis.push(call.millis);

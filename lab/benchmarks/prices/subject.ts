@@ -93,11 +93,11 @@ export class Subject {
     return (this.#execute as Execute)(this.#request ?? own);
   }
 
-  /** The count of a call, with and without size steps. Null if the call reaches a limit. */
-  count(size: number, repetitions: number): Pick<Ending, "steps" | "ownSteps" | "plainShare"> | null {
+  /** The steps of a call. Null if the call reaches a limit. */
+  count(size: number, repetitions: number): Pick<Ending, "steps"> | null {
     if (!this.prepare(size)) return null;
-    const { isAtLimit, steps, ownSteps, plainShare } = this.run(repetitions);
-    return isAtLimit ? null : { steps, ownSteps, plainShare };
+    const { isAtLimit, steps } = this.run(repetitions);
+    return isAtLimit ? null : { steps };
   }
 
   /** A short run, whose memory includes its garbage. */

@@ -36,9 +36,6 @@ export function processorSeconds(): number {
 /** Where cases run, and what a call may cost there. */
 export interface Target {
   readonly checkout: string;
-  readonly level?: number | undefined;
-  /** The parameter of a version that has come into force at an earlier level. */
-  readonly limitsLevel?: number | undefined;
   readonly bound: Cost;
 }
 
@@ -82,8 +79,7 @@ export class WatchedChild {
   }
 
   #start(): ChildProcess {
-    const { checkout, level = "", limitsLevel = "" } = this.#target;
-    const child = fork(CHILD_FILE, [checkout, `${level}`, `${limitsLevel}`], {
+    const child = fork(CHILD_FILE, [this.#target.checkout], {
       execArgv: NODE_OPTIONS,
       env: { DESTINY_CODE_CACHE: FOLDER, ...process.env },
       stdio: ["ignore", "ignore", "pipe", "ipc"],

@@ -1,4 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeValue, encodeGet, encodePut, KeyValue } from "@destiny/core/key-value/key-value";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
@@ -32,10 +33,10 @@ import { ServiceVersions } from "./service-versions.ts";
 let made: Genesis | undefined;
 
 /** The configuration of an epoch. */
-async function epoch(number: number, service: ServiceId | undefined, featureLevel = 3): Promise<Genesis> {
+async function epoch(number: number, service: ServiceId | undefined): Promise<Genesis> {
   made ??= loadReplicaConfiguration((await makeCluster({})).replicaDirectories[0] ?? "").genesis;
   const named = service && { service: { name: service.name, version: service.version } };
-  const first = { ...made, ...named, parameters: { ...made.parameters, featureLevel } };
+  const first = { ...made, ...named, parameters: { ...made.parameters, featureLevel: NEWEST_FEATURE_LEVEL } };
   const later = { epoch: number, identity: "ab".repeat(32), administrators: administratorsOf(made) };
   return number === 0 ? first : { ...first, ...later, start: { slot: 9, state: "cd".repeat(32) } };
 }
@@ -213,27 +214,11 @@ test("the old version holds a converted snapshot that it cannot read, also after
   expect(decodeJson(service.query(custom.query("size")))).toBe(4);
 });
 
-test.each(["definition", "instance"])(
-  "a %s with async functions is not ready for level 3, and goes on",
-  async (kind) => {
-    const waiting = defineService({
-      name: "waiting",
-      initial: () => ({}),
-      commands: { wait: (async () => 1) as never, count: (...given: unknown[]) => given.length },
-    });
-    const versions = versionsOf(kind === "instance" ? waiting.create() : waiting);
-    const service = versions.open(await epoch(0, waiting, 2));
-    expect(versions.readiness(await epoch(1, waiting))).toMatch(/has async functions \(wait\)/);
-    // Below level 3 a command gets no context.
-    expect(decodeJson(service.apply(encodeUtf8('["count"]')))).toBe(2);
-  },
-);
-
 test("an instance moves into a map once, and then works on the tree of each epoch", async () => {
   const store = new KeyValue();
   const moved = vi.spyOn(store.state, "moveInto");
   const versions = versionsOf(store);
-  const old = versions.open(await epoch(0, store.id, 1));
+  const old = versions.open(await epoch(0, store.id));
   old.apply(encodePut("a", encodeUtf8("flat")));
   const first = inTree(old);
   const generation = store.state.entries?.tree?.generation();
@@ -260,42 +245,30 @@ test("access rules hold in every epoch, also for an instance", async () => {
   }
 });
 
-test("a service that has read a variable at level 4 is ready for level 5 only in a version that allows it", async () => {
-  const parts = { name: "stock", initial: () => ({}), commands: { read: () => process.env["PATH"] ?? "" } };
-  const reading = defineService(parts);
-  const allowed = defineService({ ...parts, version: 2, previous: reading, allow: ["environment"] });
-  const versions = versionsOf(allowed);
-  const service = versions.open(await epoch(0, v1, 4));
-  expect(versions.readiness(await epoch(1, v1, 5))).toBeNull();
-  const result = service.apply(reading.command("read"));
-  expect(versions.readiness(await epoch(1, v1, 5))).toContain("has used process.env.PATH");
-  expect(versions.readiness(await epoch(1, v2, 5))).toBeNull();
-  expect(versions.open(await epoch(1, v2, 5)).apply(allowed.command("read"))).toEqual(result);
-});
-
 const APPROVED = "a".repeat(64);
 const OTHER = "b".repeat(64);
+const LOADED = "c".repeat(64);
 const withCode = (program: Program, digest: string, mayDiffer = false) =>
   new ServiceVersions(program, {
     log: () => undefined,
-    code: { sourceDigest: digest, loadedDigest: () => "c".repeat(64), mayDiffer },
+    code: { sourceDigest: digest, loadedDigest: () => LOADED, mayDiffer },
   });
 
 test("a program with another digest is not ready for an upgrade, and does not convert", async () => {
-  const first = await epoch(0, v1, 4);
-  const unnamed = await epoch(1, v2, 4);
+  const first = await epoch(0, v1);
+  const unnamed = await epoch(1, v2);
   const next = { ...unnamed, programDigest: APPROVED };
   const other = withCode(v2, OTHER);
   inTree(other.open(first));
-  expect(other.readiness(next)).toContain(`this program has ${OTHER}`);
+  expect(other.readiness(next)).toContain(`this program has ${LOADED}`);
   expect(() => other.convert(changeTo(next))).toThrow(ConfigurationError);
   expect(other.readiness(unnamed)).toBeNull();
-  expect(withCode(v2, OTHER, true).readiness(next, first)).toContain(OTHER);
+  expect(withCode(v2, OTHER, true).readiness(next, first)).toContain(LOADED);
   expect(withCode(v2, APPROVED).readiness(next, first)).toBeNull();
 });
 
 test("after an upgrade, other code without a copy of the approved program starts only with the operator's consent", async () => {
-  const inForce = { ...(await epoch(1, v1, 4)), programDigest: APPROVED };
+  const inForce = { ...(await epoch(1, v1)), programDigest: APPROVED };
   expect(() => withCode(v1, OTHER).open(inForce)).toThrow("needs a new version");
   expect(() => withCode(v2, OTHER).open(inForce)).toThrow("the folder has no such copy");
   for (const versions of [withCode(v1, APPROVED), withCode(v1, OTHER, true)]) {
@@ -304,30 +277,31 @@ test("after an upgrade, other code without a copy of the approved program starts
   }
 });
 
-test("a digest that was approved at level 4 stays valid at level 5", async () => {
-  const inForce = { ...(await epoch(1, v1, 5)), programDigest: APPROVED };
+test("a stored epoch may name the digest of the sources or that of the modules", async () => {
+  const inForce = { ...(await epoch(1, v1)), programDigest: APPROVED };
   expect(withCode(v1, APPROVED).open(inForce).id?.version).toBe("1");
+  const code = { loadedDigest: () => LOADED, modulesDigest: () => APPROVED, mayDiffer: false };
+  expect(new ServiceVersions(v1, { log: () => undefined, code }).open(inForce).id?.version).toBe("1");
 });
 
-test("a founding version gets a copy from level 5, which is removed once other code has run", async () => {
+test("a founding version gets a copy, which is removed once other code has run", async () => {
   const keep = vi.fn();
   const forget = vi.fn();
-  const open = async (program: Program, level: number): Promise<number[]> => {
+  const open = async (program: Program): Promise<number[]> => {
     const code = { loadedDigest: () => OTHER, mayDiffer: false, keep, forget };
-    new ServiceVersions(program, { log: () => undefined, code }).open(await epoch(0, v1, level));
+    new ServiceVersions(program, { log: () => undefined, code }).open(await epoch(0, v1));
     return [keep, forget].map(({ mock }) => mock.calls.length);
   };
-  expect(await open(v1, 4)).toEqual([0, 0]);
-  expect(await open(v1, 5)).toEqual([1, 0]);
-  expect(await open(v2, 5)).toEqual([1, 1]);
+  expect(await open(v1)).toEqual([1, 0]);
+  expect(await open(v2)).toEqual([1, 1]);
   keep.mockImplementation(() => {
     throw new Error("the disk is full");
   });
-  expect(await open(v1, 5)).toEqual([2, 2]);
+  expect(await open(v1)).toEqual([2, 2]);
 });
 
 /**
- * A schedule with one command that was scheduled below feature level 4, and a version that may declare that
+ * A schedule with one command without a version, as old data may have, and a version that may declare that
  * command.
  */
 function scheduledBefore(fromPrevious: "unchanged" | undefined) {
@@ -345,21 +319,19 @@ function scheduledBefore(fromPrevious: "unchanged" | undefined) {
   return { schedule, versions: versionsOf(later) };
 }
 
-test("a scheduled command that the next version does not take stops the upgrade from feature level 4 on", async () => {
+test("a scheduled command that the next version does not take stops the upgrade", async () => {
   const { schedule, versions } = scheduledBefore(undefined);
   const first = await epoch(0, v1);
-  const next = await epoch(1, v2, 4);
+  const next = await epoch(1, v2);
   inTree(versions.open(first));
   expect(versions.readiness(next, first, schedule)).toContain("have not run (set of version 1)");
   expect(versions.convert(changeTo(next), schedule)).toBe(false);
-  expect(versions.convert(changeTo(await epoch(1, v2, 3)), schedule)).toBe(true);
   expect(versionOf(schedule.take().command)).toBeUndefined();
 });
 
-test("fromPrevious needs feature level 4, and the upgrade gives earlier scheduled commands their version", async () => {
+test("an upgrade gives a scheduled command without a version the running one", async () => {
   const { schedule, versions } = scheduledBefore("unchanged");
   inTree(versions.open(await epoch(0, v1)));
-  expect(versions.readiness(await epoch(1, v2, 3))).toContain("upgrade with --features 4");
-  expect(versions.convert(changeTo(await epoch(1, v2, 4)), schedule)).toBe(true);
+  expect(versions.convert(changeTo(await epoch(1, v2)), schedule)).toBe(true);
   expect(versionOf(schedule.take().command)).toBe("1");
 });

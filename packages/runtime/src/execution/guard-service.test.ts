@@ -1,18 +1,26 @@
 import { randomBytes, randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
-import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { decodeJson } from "@destiny/core/service/values/canonical-json";
+import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { MemoryNodes } from "@destiny/core/state-tree/node-store";
+import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { guardService } from "./guard-service.ts";
 
 // Other test files run in the same process.
 
+const featureLevel = NEWEST_FEATURE_LEVEL;
 const log = (): void => undefined;
 
-function resultOf(command: (state: { list: number[] }) => unknown, featureLevel = 3): unknown {
+function resultOf(command: (state: { list: number[] }) => unknown): unknown {
   const defined = defineService({ name: "any", initial: () => ({ list: [1] }), commands: { command } });
   return decodeJson(guardService(defined.create(), { featureLevel }, log).apply(defined.command("command")));
 }
@@ -36,22 +44,21 @@ test.each<[string, () => unknown]>([
   ["Intl", () => collator.compare("a", "b")],
   ["Intl", () => new Intl.DateTimeFormat().format()],
   ["Intl", () => new Intl.DateTimeFormat().resolvedOptions()],
-])("%s throws inside a command, and works outside and at level 2", (name, use) => {
+])("%s throws inside a command, and works outside", (name, use) => {
   expect(() => resultOf(use)).toThrow(`${name} cannot be used in a service`);
   expect(use).not.toThrow();
-  expect(resultOf(() => void use(), 2)).toBeNull();
 });
 
 test("local dates are in UTC, whatever the machine's time zone", () => {
   process.env["TZ"] = "Asia/Tokyo";
   const noon = (): Date => new Date("2030-01-01T12:00");
-  expect(resultOf(() => noon().toISOString(), 2)).toBe("2030-01-01T03:00:00.000Z");
+  expect(noon().toISOString()).toBe("2030-01-01T03:00:00.000Z");
   const defined = defineService({
     name: "dates",
     initial: () => ({ due: noon().toISOString() }),
     commands: { dates: ({ due }) => [due, noon().toISOString(), `${new Date(0)}`] },
   });
-  const service = guardService(defined.create(), { featureLevel: 3 }, log);
+  const service = guardService(defined.create(), { featureLevel }, log);
   expect(decodeJson(service.apply(defined.command("dates")))).toEqual([
     "2030-01-01T12:00:00.000Z",
     "2030-01-01T12:00:00.000Z",
@@ -66,7 +73,7 @@ test.each<[string, () => unknown]>([
   ["Math.random()", () => Math.random()],
 ])("%s in initial refuses the start", (name, use) => {
   const defined = defineService({ name: "born", initial: () => ({ at: use() }), commands: {} });
-  expect(() => guardService(defined.create(), { featureLevel: 3 }, log)).toThrow(
+  expect(() => guardService(defined.create(), { featureLevel }, log)).toThrow(
     `initial of the service "born" failed: ${name} cannot be used here`,
   );
 });
@@ -79,7 +86,7 @@ test("Date and Math.random give the agreed values, and the invocation itself run
     commands: { agreed },
     queries: { asked: agreed },
   });
-  const service = guardService(defined.create(), { featureLevel: 3 }, log);
+  const service = guardService(defined.create(), { featureLevel }, log);
   const invocation = (seed: string): Invocation => ({
     caller: "c".repeat(32),
     isScheduled: false,
@@ -118,10 +125,20 @@ test("the replica's store may use the clock while a command reads from it", () =
   const defined = defineService({
     name: "stored",
     collections: { items: collection<number>() },
-    commands: { read: ({ items }) => items.get("a") },
+    commands: { write: ({ items }) => items.set("a", 1), read: ({ items }) => items.get("a") },
   });
-  const service = guardService(defined.create(), { featureLevel: 3 }, log);
-  const get = (): Uint8Array => encodeJson(Math.sign(Date.now()));
-  service.state.moveInto?.({ get, put: () => false, delete: () => false, entries: () => [] });
+  const service = guardService(defined.create(), { featureLevel }, log);
+  const tree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
+  const entries = new PartEntries(tree, Part.Map);
+  service.state.moveInto?.(entries);
+  service.apply(defined.command("write"));
+  const { ordered } = entries;
+  const get = ordered.get.bind(ordered);
+  const times: number[] = [];
+  ordered.get = (key) => {
+    times.push(Date.now());
+    return get(key);
+  };
   expect(decodeJson(service.apply(defined.command("read")))).toBe(1);
+  expect(times).not.toEqual([]);
 });

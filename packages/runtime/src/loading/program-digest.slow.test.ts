@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { flawOfPlace } from "../execution/placed-service.ts";
 import { noteModules } from "../placement/module-sources.ts";
 import { STORE_PROGRAM } from "../program/program.ts";
+import { digestOfModules } from "../program/version-file/modules-digest.ts";
 import { outlineOf } from "../program/version-file/outline.ts";
 import { versionDigestOf } from "../program/version-file/version-digest.ts";
 import { decodeVersion, encodeVersion } from "../program/version-file/version-file.ts";
@@ -141,9 +142,9 @@ test("reading a program with declared imports gives the fixed digest, and runs n
     "node_modules/common/index.js": 'require("./fee"); require("fs").writeFileSync(__dirname + "/ran", "");',
     "node_modules/common/fee.js": COMMON,
   });
-  const digest = digestOfProgram(join(folder, "shop.mjs"), { mode: "guess" }, { featureLevel: 6 });
+  const digest = digestOfModules(traceProgram(join(folder, "shop.mjs"), { mode: "guess" }));
   expect(existsSync(join(folder, "node_modules/common/ran"))).toBe(false);
-  expect(digestOfProgram(join(folder, "shop.mjs"), {}, { featureLevel: 6 })).toBe(digest);
+  expect(digestOfModules(traceProgram(join(folder, "shop.mjs")))).toBe(digest);
   expect(digest).toMatchInlineSnapshot(`"0aefbfd39ece8128086233bffa94ca71d406f8c139478e4f7d557706b327347c"`);
 });
 

@@ -1,14 +1,17 @@
 import vm from "node:vm";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, onTestFinished, test, vi } from "vitest";
 import type { EpochTerms } from "../program/epoch-terms.ts";
-import { NEW_VERSION, type Placed } from "./current/hosting.ts";
-import { hostingOf, loadInRealm } from "./placement.ts";
+import type { RealmVersion } from "../realm/realm-program.ts";
+import { RealmService } from "../realm/realm-service.ts";
+import { lineInRealm, loadInRealm, placeInRealm } from "./placement.ts";
 
 const LIBRARY = "/app/node_modules/library/index.js";
-const CURRENT = { name: "s", version: "1", rules: "0.7" } as never;
+const VERSION = { name: "s", version: "1" } as never;
+const EPOCH = { parameters: { featureLevel: NEWEST_FEATURE_LEVEL } } as EpochTerms;
 
 /** `library` is a package in CommonJS. */
-function programWith({ members = 'rules: "0.7"', top = "", library = "" }) {
+function programWith({ members = "version: 1", top = "", library = "" }) {
   const content = `import { defineService } from "destiny"; ${library && 'import "library";'} ${top}
     export default defineService({ name: "s", ${members}, initial: () => ({}), commands: {} });`;
   const own = { path: "/app/service.mjs", content, exports: null, imports: { "import library": LIBRARY } };
@@ -16,21 +19,19 @@ function programWith({ members = 'rules: "0.7"', top = "", library = "" }) {
   return () => modules;
 }
 
-async function load(parts: Parameters<typeof programWith>[0], parameters = NEW_VERSION) {
+function load(parts: Parameters<typeof programWith>[0]): RealmVersion {
   const source = programWith(parts);
-  const version = await loadInRealm(source, { parameters } as EpochTerms);
-  return (version && hostingOf(version).place(source, version, NEW_VERSION)) as Placed;
+  return placeInRealm(source, loadInRealm(source, EPOCH)!) as RealmVersion;
 }
 
 test.each([
   [{}, 1],
-  [{ members: 'rules: "0.7", allow: ["environment"]', top: "process.env.FEE;" }, 1],
+  [{ members: 'allow: ["environment"]', top: "process.env.FEE;" }, 1],
   [{ library: "exports.a = 1;" }, 2],
-])('a program of "0.7" with %j builds %i realms, all with listed built-ins', async (parts, count) => {
+])("a program with %j builds %i realms, all with listed built-ins", (parts, count) => {
   const made = vi.spyOn(vm, "createContext");
   onTestFinished(() => made.mockRestore());
-  const placed = await load(parts);
-  expect(new placed.Service(placed).hasDeclaredQueries).toBe(true);
+  new RealmService(load(parts));
   expect(made.mock.results.map(({ value }) => "WebAssembly" in value)).toEqual(Array(count).fill(false));
 });
 
@@ -41,39 +42,25 @@ test.each([
   [{ library: "Map = class extends Map {};" }, /replaces the global Map/],
   [{ top: "Array.prototype.last = () => 1;" }, /last.*service.mjs:1/],
   [{ top: 'Object.defineProperty(globalThis, "kept", { value: 1 });' }, /the global kept for good/],
-])('a program of "0.7" with %j is refused', (parts, why) => {
-  expect(hostingOf(CURRENT).place(programWith(parts), CURRENT, NEW_VERSION)).toMatch(why);
+])("a program with %j is refused", (parts, why) => {
+  expect(placeInRealm(programWith(parts), VERSION)).toMatch(why);
 });
 
-test("a version runs in the realm of its rules, whichever realm is tried first", async () => {
+test("a trial of a program leaves the environment as it was", () => {
   vi.stubEnv("FEE", "20");
   onTestFinished(() => void vi.unstubAllEnvs());
-  const computed = await load({ members: "rules: String(7 / 10)" });
-  const earlier = await load({ members: "version: 1", library: 'process.env.FEE ??= "0.7";' });
-  expect([computed, earlier].map(({ program }) => "WebAssembly" in program.realm.global)).toEqual([
-    false,
-    true,
-  ]);
+  expect(lineInRealm(programWith({ library: 'process.env.FEE = "7";' }))).toHaveLength(1);
   expect(process.env["FEE"]).toBe("20");
 });
 
-test('a program of "0.7" loads at level 7 although the realm of earlier rules would refuse it', async () => {
-  const library = 'if (typeof WebAssembly === "object") Array.prototype.last = () => 1;';
-  expect(await load({ library }, { featureLevel: 7 })).toMatchObject({ place: 0 });
+test("a package that reads RegExp.$1 while it loads finds its match, with and without counting", () => {
+  const library = '/(a)/.test("a"); if (RegExp.$1 !== "a") throw new Error("no match");';
+  expect(() => new RealmService(load({ library }))).not.toThrow();
 });
 
-test.each([
-  ["0.7", { featureLevel: 6 }],
-  ["0.7", { ...NEW_VERSION, serviceLevel: 5 }],
-  ["0.7", { ...NEW_VERSION, realmLevel: 6 }],
-  ["1", { featureLevel: 7 }],
-  ["1", NEW_VERSION],
-])(
-  "version %s of a released program, with %j, never loads with listed built-ins",
-  async (version, parameters) => {
-    const made = vi.spyOn(vm, "createContext");
-    onTestFinished(() => made.mockRestore());
-    await load({ members: `version: "${version}"` }, parameters);
-    expect(new Set(made.mock.results.map(({ value }) => "WebAssembly" in value))).toEqual(new Set([true]));
-  },
-);
+test.each(["0.4", "0.6", undefined])("a version runs whose predecessor names the rules %s", (rules) => {
+  const previous = `defineService({ name: "s", rules: ${JSON.stringify(rules)}, initial: () => ({}), commands: {} })`;
+  const members = `rules: "0.7", version: 2, previous: ${previous}`;
+  expect(lineInRealm(programWith({ members }))?.map((each) => each.rules)).toEqual([rules, "0.7"]);
+  expect(new RealmService(load({ members })).id.version).toBe("2");
+});

@@ -2,48 +2,34 @@ import crypto from "node:crypto";
 import { builtinModules, createRequire } from "node:module";
 import { gzipSync } from "node:zlib";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import type { RulesName } from "@destiny/core/service/interface/rules-name";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { failureText } from "@destiny/core/service/values/failure-text";
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
-import { STRICT_POLICY, setGuardPolicy } from "../determinism/guard/guard-policy.ts";
+import { expect, onTestFinished, test, vi } from "vitest";
+import { setGuardPolicy } from "../determinism/guard/guard-policy.ts";
 import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { VIOLATION_GUARD } from "../determinism/guard/violations.ts";
 import { describeError } from "../determinism/output/error-description.ts";
-import { ENTERED, type Placed } from "../rule-sets/current/hosting.ts";
-import { hostingOf } from "../rule-sets/placement.ts";
+import { placeInRealm } from "../placement/placement.ts";
+import { RealmService } from "./realm-service.ts";
 
 const LIBRARY = "/app/node_modules/library/index.js";
 const MODULES = ["assert", "crypto", "events", "fs", "os", "path", "util", "zlib"];
 const require = createRequire(import.meta.url);
 
-beforeAll(() => hostingOf({}).load());
-
 /** A service whose command evaluates one of the expressions. Throws if the program cannot run. */
-function serviceOf(
-  expressions: string[],
-  { rules = "0.7" as RulesName, top = "", library = "", allow = [] as "environment"[], counts = {} } = {},
-) {
+function serviceOf(expressions: string[], { top = "", library = "", allow = [] as "environment"[] } = {}) {
   const content = `import { defineService } from "destiny"; import library from "library"; ${top}
     ${MODULES.map((name) => `import ${name} from "node:${name}";`).join("")}
     const all = [${expressions.map((each) => `(state) => (${each})`)}];
-    export default defineService({ name: "s", rules: "${rules}", initial: () => ({}), commands: { run: (state, at) => all[at](state) } });`;
+    export default defineService({ name: "s", initial: () => ({}), commands: { run: (state, at) => all[at](state) } });`;
   const modules = [
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": LIBRARY } },
     { path: LIBRARY, content: library, exports: [], imports: {} },
   ];
-  const placed = hostingOf({ rules }).place(
-    () => modules,
-    { name: "s", version: "1", rules, allow } as never,
-    ENTERED,
-  );
+  const placed = placeInRealm(() => modules, { name: "s", version: "1", allow } as never);
   if (typeof placed !== "object") throw new Error(placed);
-  onTestFinished(
-    hostingOf({ rules })
-      .guardOf(ENTERED, { rules, allow }, () => undefined)
-      .install(),
-  );
-  const service = new placed.Service({ ...placed, rules: { ...placed.rules, ...counts } });
+  onTestFinished(setGuardPolicy({ allow }));
+  const service = new RealmService(placed);
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const run = (at: number, work = { units: 0 }) =>
     runGuarded(undefined, () =>
@@ -186,16 +172,16 @@ test("a costly function fails at the call's limit", () => {
   expect(outcomes()).toEqual([20_000, ...uses.map(() => expect.stringContaining("units of work"))]);
 });
 
-test("the listed functions count the recorded steps of level 7", () => {
+test("the listed functions count the recorded steps", () => {
   const uses = ORDINARY.map((each) => `void (${each})`).filter((each) => !/KEY|gunzip/.test(each));
-  const { run } = serviceOf(uses, { counts: { level: 7 } });
+  const { run } = serviceOf(uses);
   const steps = uses.map((_, at) => {
     const work = { units: 0 };
     run(at, work);
     return Math.round(100 * work.units);
   });
   expect(steps.join(" ")).toMatchInlineSnapshot(
-    `"1876 1860 1878 2060 1998 1805 2439 2301 4218 3277 12561 2236 2741 2365 2545 2369 2739 1820 3669"`,
+    `"2748 3544 3758 4150 4076 3774 5691 8830 8723 9738 33227 6857 8550 7291 5543 5786 8502 3128 9217"`,
   );
 });
 
@@ -229,9 +215,8 @@ test("the use of anything else fails the call, and names what was used", () => {
 test.each([
   ["const id = process.pid;", "process.pid cannot be used"],
   ["const text = (1000).toLocaleString();", "toLocaleString() cannot be used"],
-])("%s keeps a program from loading under the newest rules only", (top, cause) => {
+])("%s keeps a program from loading", (top, cause) => {
   expect(() => serviceOf([], { top })).toThrow(cause);
-  serviceOf([], { top, rules: "0.6" });
 });
 
 test("a package finds the same process and paths on every machine", () => {
@@ -241,24 +226,6 @@ test("a package finds the same process and paths on every machine", () => {
     [1, "v20.19.0", [], "/service/1/module.js", "function", "undefined"],
     "file:///service/0/module.js",
   ]);
-});
-
-test("each version of one program has the globals of its own rules", () => {
-  const content = `import { defineService } from "destiny";
-    const members = { name: "s", initial: () => ({}), commands: { run: () => typeof WebAssembly } };
-    export default defineService({ ...members, version: 2, rules: "0.7", previous: defineService({ ...members, rules: "0.6" }) });`;
-  const source = () => [{ path: "/app/versions.mjs", content, exports: null, imports: {} }];
-  const results = [
-    ["2", "0.7"],
-    ["1", "0.6"],
-  ].map(([version, rules]) => {
-    const wanted = { name: "s", version, rules } as never;
-    const placed = hostingOf(wanted).place(source, wanted, ENTERED) as Placed;
-    const service = new placed.Service(placed);
-    service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
-    return new TextDecoder().decode(service.apply(encodeJson(["run"])));
-  });
-  expect(results).toEqual([expect.stringContaining("undefined"), expect.stringContaining("object")]);
 });
 
 test("the console prints copies of a service's values, and an error with its frames", () => {
@@ -293,7 +260,7 @@ test("the log gets an error's frames and Node's words, and the service does not"
   );
 });
 
-test.each(["0.6", "0.7"] as const)("a Buffer shows no other bytes under the rules %s", (rules) => {
+test("a Buffer shows no other bytes", () => {
   const sizes = [
     'Buffer.from("abc")',
     "Buffer.allocUnsafe(3)",
@@ -302,22 +269,9 @@ test.each(["0.6", "0.7"] as const)("a Buffer shows no other bytes under the rule
   ];
   const { outcomes } = serviceOf(
     sizes.map((each) => `${each}.buffer.byteLength`),
-    { rules, top: 'const loaded = Buffer.from("abc");' },
+    { top: 'const loaded = Buffer.from("abc");' },
   );
   expect(outcomes()).toEqual([3, 3, 3, 3]);
-});
-
-test("under earlier rules, Node's classes show no clock and keep nothing for the next call", () => {
-  const top =
-    'import { AsyncLocalStorage } from "node:async_hooks"; const storage = new AsyncLocalStorage();';
-  const uses = [
-    'new Event("a").timeStamp',
-    'new File([], "a").lastModified',
-    "(storage.enterWith(1), storage.getStore())",
-    "storage.getStore()",
-  ];
-  expect(serviceOf(uses, { top, rules: "0.6" }).outcomes()).toEqual([0, 0, 1, null]);
-  expect(new Event("a").timeStamp).toBeGreaterThan(0);
 });
 
 const THROWING = [
@@ -328,17 +282,19 @@ const THROWING = [
   "null.a",
 ];
 
-test.each([
-  ["0.6", ["", "", "", ""]],
-  ["0.7", ["too low", "too low", "too low", "assert.equal() has failed"]],
-] as const)("under the rules %s, callers get the texts %j", (rules, texts) => {
-  expect(serviceOf(THROWING, { rules }).outcomes()).toEqual(
-    [...texts, "the service threw a TypeError"].map((text) => `failed: ${text}`),
-  );
+test("callers get the texts of assertions, and none of V8's", () => {
+  const texts = [
+    "too low",
+    "too low",
+    "too low",
+    "assert.equal() has failed",
+    "the service threw a TypeError",
+  ];
+  expect(serviceOf(THROWING).outcomes()).toEqual(texts.map((text) => `failed: ${text}`));
 });
 
 test("outside the realm, callers get an assertion's own text and none of Node's", () => {
-  onTestFinished(setGuardPolicy({ ...STRICT_POLICY, allow: [] }));
+  onTestFinished(setGuardPolicy({ allow: [] }));
   const outcomes = THROWING.map((each) =>
     outcomeOf(() => VIOLATION_GUARD.call(() => new Function("assert", each)(require("node:assert")))),
   );

@@ -1,9 +1,10 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
-import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
+import { expect, test } from "vitest";
+import { withoutInsertions } from "../instrumentation/insertions.ts";
 import { instrument } from "../instrumentation/instrument.ts";
-import { ENTERED } from "../rule-sets/current/hosting.ts";
-import { hostingOf } from "../rule-sets/placement.ts";
+import { placeInRealm } from "../placement/placement.ts";
+import { RealmService } from "./realm-service.ts";
 
 /** Expressions over the stored objects `table` and `cars`, which are true for every `key`. */
 const COMPUTED = [
@@ -62,12 +63,12 @@ const UNCHANGED = [
   "!Object.getOwnPropertyNames(globalThis).some((name) => /Members|marks/.test(name))",
 ];
 
-function serviceOf(uses: readonly string[], rules: string): (use: number, key: string) => unknown {
+function serviceOf(uses: readonly string[]): (use: number, key: string) => unknown {
   const content = `import { defineService } from "destiny"; import library from "library";
     import { isDeepStrictEqual } from "node:util";
     const uses = [${uses.map((use) => `(state, table, cars, key) => ${use}`).join(",\n")}];
     const initial = () => ({ table: {}, cars: { isPrototypeOf: 1 } });
-    export default defineService({ name: "s", rules: "${rules}", initial, commands: {
+    export default defineService({ name: "s", initial, commands: {
       reset: (state) => Object.assign(state, initial()),
       run: (state, [at, key]) => uses[at](state, state.table, state.cars, key) } });`;
   const library = "exports.get = (all, key) => all[key]; exports.type = (value) => value.constructor;";
@@ -76,10 +77,10 @@ function serviceOf(uses: readonly string[], rules: string): (use: number, key: s
     { path: "/app/service.mjs", content, exports: null, imports: { "import library": path } },
     { path, content: library, exports: [], imports: {} },
   ];
-  const version = { name: "s", version: "1", rules } as never;
-  const placed = hostingOf(version).place(() => modules, version, ENTERED);
+  const version = { name: "s", version: "1" } as never;
+  const placed = placeInRealm(() => modules, version);
   if (typeof placed !== "object") throw new Error(placed);
-  const service = new placed.Service(placed);
+  const service = new RealmService(placed);
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   return (...given) => {
     service.apply(encodeJson(["reset"]));
@@ -87,24 +88,19 @@ function serviceOf(uses: readonly string[], rules: string): (use: number, key: s
   };
 }
 
-beforeAll(() => hostingOf({}).load());
-
-test("only code that spells a member's name inherits it, and the inspector is not asked", () => {
-  const connect = vi.spyOn(process.getBuiltinModule("node:inspector").Session.prototype, "connect");
-  onTestFinished(() => connect.mockRestore());
+test("only code that spells a member's name inherits it", () => {
   const uses = [...COMPUTED, ...SPELLED, ...UNCHANGED];
-  const run = serviceOf(uses, "0.7");
+  const run = serviceOf(uses);
   for (const key of ["constructor", "toString", "hasOwnProperty", "valueOf"])
     for (const [at, use] of uses.entries()) expect(run(at, key), `${use} with ${key}`).toBe(true);
-  expect(connect).not.toHaveBeenCalled();
 });
 
-test.each(["0.6", "0.7"])("marks do not show in the texts of errors under the rules %s", (rules) => {
-  expect(() => serviceOf(["cars.isPrototypeOf()"], rules)(0, "")).toThrow(
-    /^cars.isPrototypeOf is not a function/,
-  );
+test("marks do not show in the texts of errors", () => {
+  expect(() => serviceOf(["cars.isPrototypeOf()"])(0, "")).toThrow(/^cars.isPrototypeOf is not a function/);
 });
 
 test("marks keep the lines of a script", () => {
-  expect(instrument("a\n?.b\n.toString();", { markedMembers: true }).split("\n")[2]).toBe(".toString();");
+  expect(
+    instrument("a\n?.b\n.toString();", { markedMembers: true }).split("\n").map(withoutInsertions),
+  ).toEqual(["a", "?.b", ".toString();"]);
 });

@@ -1,33 +1,30 @@
-// Pins the results at level 9 on whichever Node runs the test. tests/lab/node-versions.soak.test.ts compares two versions.
+// Pins the results on whichever Node runs the test. tests/lab/node-versions.soak.test.ts compares two versions.
 import { Random } from "@destiny/core/kernel/random";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { relativeCost } from "@destiny/testkit/processor-time";
-import { beforeAll, expect, onTestFinished, test } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
+import { setGuardPolicy } from "../determinism/guard/guard-policy.ts";
 import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
-import type { Placed } from "../rule-sets/current/hosting.ts";
-import { hostingOf } from "../rule-sets/placement.ts";
+import { placeInRealm } from "../placement/placement.ts";
 import { isPlainPart, isPlainUrl } from "./plain-urls.ts";
+import type { RealmVersion } from "./realm-program.ts";
+import { RealmService } from "./realm-service.ts";
 import { readUrlLibrary } from "./url-library.ts";
 
-const VERSION = { name: "s", version: "1", rules: "0.7", allow: [] } as const;
-
-beforeAll(() => hostingOf(VERSION).load());
+const VERSION = { name: "s", version: "1", allow: [] } as const;
 
 /** The result or the caught message of each expression, and its work. */
-function evaluate(
-  featureLevel: number,
-  expressions: readonly string[],
-): { result: unknown; units: number }[] {
+function evaluate(expressions: readonly string[]): { result: unknown; units: number }[] {
   const content = `import { defineService } from "destiny"; import crypto from "node:crypto"; import url from "node:url";
     const all = [${expressions.map((each) => `() => (${each})`)}];
     const run = (_, at) => { try { return all[at](); } catch (error) { return error.code ?? error.message; } };
-    export default defineService({ name: "s", rules: "0.7", initial: () => ({}), commands: { run } });`;
+    export default defineService({ name: "s", initial: () => ({}), commands: { run } });`;
   const modules = [{ path: "/app/service.mjs", content, exports: null, imports: {} }];
-  const hosting = hostingOf(VERSION);
-  const placed = hosting.place(() => modules, VERSION as never, { featureLevel }) as Placed;
-  onTestFinished(hosting.guardOf({ featureLevel }, VERSION, () => undefined).install());
-  const service = new placed.Service(placed);
-  service.state.setFeatureLevel?.(featureLevel);
+  const placed = placeInRealm(() => modules, VERSION as never) as RealmVersion;
+  onTestFinished(setGuardPolicy(VERSION));
+  const service = new RealmService(placed);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   return expressions.map((_, at) => {
     const work = { units: 0 };
     const result = runGuarded(undefined, () =>
@@ -85,7 +82,7 @@ const DISPUTED: Record<string, unknown> = {
 };
 
 test("what versions of Node dispute has one result", () => {
-  expect(evaluate(9, Object.keys(DISPUTED)).map(({ result }) => result)).toEqual(Object.values(DISPUTED));
+  expect(evaluate(Object.keys(DISPUTED)).map(({ result }) => result)).toEqual(Object.values(DISPUTED));
 });
 
 test("base64 skips every character that is not in its alphabet, and hex ends there", () => {
@@ -97,7 +94,7 @@ test("base64 skips every character that is not in its alphabet, and hex ends the
     `((bytes) => (bytes.write(${text}, 0, 3, "base64"), bytes.toString()))(Buffer.alloc(3))`,
     `crypto.createHash("md5").update(${text}, "base64").digest("hex") === crypto.hash("md5", "abc") && "abc"`,
   ];
-  expect(evaluate(9, expressions).map(({ result }) => result)).toEqual(expressions.map(() => "abc"));
+  expect(evaluate(expressions).map(({ result }) => result)).toEqual(expressions.map(() => "abc"));
 });
 
 test.each([
@@ -120,19 +117,19 @@ test.each([
       let floats = new Float64Array(1); ${code};
       return new BigUint64Array(floats.buffer)[0].toString(16);
     })))]`;
-  expect(evaluate(9, [written])[0]?.result).toEqual(["7ff8000000000000"]);
+  expect(evaluate([written])[0]?.result).toEqual(["7ff8000000000000"]);
 });
 
 test("a view of floating-point numbers leaves its bytes as they are", () => {
   const viewed = "Buffer.from(new Float64Array(Buffer.alloc(8, 255).buffer).buffer).toString('hex')";
-  expect(evaluate(9, [viewed])[0]?.result).toBe("ff".repeat(8));
+  expect(evaluate([viewed])[0]?.result).toBe("ff".repeat(8));
 });
 
 test("an error that a service has made keeps its message", () => {
   const message = "the option filter is not a function";
   const makers = ["new Error", "new TypeError", "TypeError", "new (class extends TypeError {})"];
   const thrown = makers.map((make) => `(() => { throw ${make}("${message}"); })()`);
-  expect(evaluate(9, thrown).map(({ result }) => result)).toEqual(makers.map(() => message));
+  expect(evaluate(thrown).map(({ result }) => result)).toEqual(makers.map(() => message));
 });
 
 const catchingOften = (code: string, length: number): string =>
@@ -141,40 +138,27 @@ const catchingOften = (code: string, length: number): string =>
 test("a catch counts the value that V8 has copied into the message", () => {
   const lengths = [1e3, 1e5, 2e5];
   const expressions = lengths.map((length) => catchingOften("Map.prototype.get.call(text)", length));
-  const [short = 0, long = 0, twice = 0] = evaluate(9, expressions).map(({ units }) => units);
+  const [short = 0, long = 0, twice = 0] = evaluate(expressions).map(({ units }) => units);
   expect(long).toBeGreaterThan(2 * short);
   expect((twice - short) / (long - short)).toBeCloseTo(2, 0);
 });
 
 /** Uses up the work of one call in an empty loop. */
-const reachLimit = (): void =>
-  expect(() => evaluate(9, ["(() => { for (;;); })()"])).toThrow("units of work");
+const reachLimit = (): void => expect(() => evaluate(["(() => { for (;;); })()"])).toThrow("units of work");
 
 test("a loop that catches errors which quote a long text soon reaches its limit", () => {
   const often = catchingOften("for (;;) try { Map.prototype.get.call(text); } catch {}", 1e7);
-  const run = () => expect(() => evaluate(9, [often])).toThrow("units of work");
+  const run = () => expect(() => evaluate([often])).toThrow("units of work");
   expect(relativeCost(run, reachLimit)).toBeLessThan(50);
 });
 
 test("the time of a catch does not grow with a message that the service has set", () => {
   const often = catchingOften("error.message = at + text; throw error", 1e7);
-  const run = () => expect(evaluate(9, [often, often, often]).map(({ result }) => result)).toEqual([1, 1, 1]);
+  const run = () => expect(evaluate([often, often, often]).map(({ result }) => result)).toEqual([1, 1, 1]);
   expect(relativeCost(run, reachLimit)).toBeLessThan(6);
 });
 
-test("level 8 keeps the results of this Node", () => {
-  const expressions = [
-    'URL.parse("https://a\\u10a0.com")?.host ?? null',
-    'new URL("http://a/^").href',
-    "(() => { try { [1].map(1); } catch (error) { return error.message; } })()",
-    "Symbol.dispose.description",
-  ];
-  expect(evaluate(8, expressions).map(({ result }) => result)).toEqual(
-    expressions.map((each) => new Function(`return ${each}`)()),
-  );
-});
-
-test("a plain URL has the result and the price of level 8, and any other pays for the library", () => {
+test("a plain URL has Node's result, and only any other pays for the library", () => {
   const often = (code: string) => `Array.from({ length: 100 }, () => ${code})[0]`;
   const plain = [
     'new URL("https://shop.example:8443/stra\\u00dfe/a%20b?q=1#top").href',
@@ -185,15 +169,18 @@ test("a plain URL has the result and the price of level 8, and any other pays fo
     '(/(b)/.test("b"), new URL("https://a.example"), RegExp.$1)',
   ];
   const expressions = [...plain, 'new URL("https://b\\u00fccher.example/a b/../c").href'].map(often);
-  const [before, after] = [8, 9].map((level) => evaluate(level, expressions));
-  expect(after?.map(({ result }) => result)).toEqual(before?.map(({ result }) => result));
-  const isDearer = after?.map(({ units }, at) => units > 1.02 * (before?.[at]?.units ?? 0));
-  expect(isDearer).toEqual([...plain.map(() => false), true]);
+  const outcomes = evaluate(expressions);
+  expect(outcomes.map(({ result }) => result)).toEqual(
+    expressions.map((each) => new Function(`return ${each}`)()),
+  );
+  expect(outcomes.map(({ units }) => Math.round(units)).join(" ")).toMatchInlineSnapshot(
+    `"1770 937 2322 1098 827 985 6502"`,
+  );
 });
 
-test("a call that has used its room for sizes at level 8 has further room for the library", () => {
+test("a call that has used its room for sizes has further room for the library", () => {
   const call = `("a".repeat(79_000_000), Array.from({ length: 300 }, () => new URL("https://\\u00fc.example").host)[0])`;
-  expect([8, 9].map((level) => evaluate(level, [call])[0]?.result)).toEqual(Array(2).fill("xn--tda.example"));
+  expect(evaluate([call])[0]?.result).toBe("xn--tda.example");
 });
 
 test("Node parses and changes plain URLs as the library does", () => {

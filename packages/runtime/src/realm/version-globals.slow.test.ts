@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { joinPrograms } from "../program/version-file/succession.ts";
 import { RealmProgram } from "./realm-program.ts";
 
-const programOf = (version: number, setting: string, members = "") => [
+const programOf = (version: number, setting: string, members = "", rules = '"0.7"') => [
   {
     path: `/shop-${version}.mjs`,
     imports: {},
@@ -15,7 +15,7 @@ const programOf = (version: number, setting: string, members = "") => [
     const loaded = fee();
     const schema = { "~standard": { version: 1, vendor: "own", validate: () => ({ value: fee() }) } };
     export default defineService({
-      name: "shop", rules: "0.7", version: ${version}, collections: { sums: collection() }, ${members}
+      name: "shop", rules: ${rules}, version: ${version}, collections: { sums: collection() }, ${members}
       commands: { sell: command(schema, () => null), fees: () => [loaded, fee()] },
     });`,
   },
@@ -27,7 +27,7 @@ const second = joinPrograms(programOf(2, "globalThis.FEE ??= 2;", CONVERTS), fir
 const program = new RealmProgram(joinPrograms(programOf(3, ""), second));
 
 function evaluate(globalsOf: number | undefined) {
-  const { line } = program.evaluate({ isStrict: true, allowsEnvironment: false, globalsOf });
+  const { line } = program.evaluate({ allowsEnvironment: false, globalsOf });
   return { line, fees: () => call(line[globalsOf ?? 2]?.contract?.commands.get("fees")?.run) };
 }
 
@@ -62,7 +62,7 @@ test("of the earlier versions, only those are loaded whose conversions or schema
   const loadedOf = (count: number): string[] =>
     long.modulesFor(count).flatMap(({ path }) => /^\/shop-(\d)\.mjs$/.exec(path)?.[1] ?? []);
   expect([loadedOf(1).join(), loadedOf(2).join()]).toEqual(["6,2,1", "6,5,2,1"]);
-  const { line } = long.evaluate({ isStrict: true, allowsEnvironment: false, globalsOf: 5, loaded: 1 });
+  const { line } = long.evaluate({ allowsEnvironment: false, globalsOf: 5, loaded: 1 });
   const { contract, succession } = present(line[5], "version 6");
   expect(routeOf(present(contract, "a contract"), "calls", "1", "sell")?.steps.length).toBe(1);
   const form = succession?.form;
@@ -75,8 +75,19 @@ test("the placeholder of a version that converts data refuses old calls, as that
   const converting = joinPrograms(programOf(2, "", "convert: fee,"), first);
   const third = new RealmProgram(joinPrograms(programOf(3, ""), converting));
   for (const loaded of [1, 3]) {
-    const { line } = third.evaluate({ isStrict: true, allowsEnvironment: false, globalsOf: 2, loaded });
+    const { line } = third.evaluate({ allowsEnvironment: false, globalsOf: 2, loaded });
     const contract = present(line[2]?.contract, "a contract");
     expect(["1", "2"].map((old) => routeOf(contract, "calls", old, "sell") !== null)).toEqual([false, true]);
   }
+});
+
+test.each([
+  [["undefined", "undefined", "undefined"], "3"],
+  [["undefined", '"0.7"', '"0.7"'], "3,1"],
+  [['"0.6"', '"0.7"', '"0.7"'], "3,1"],
+])("of versions with the rules %j, the versions %s are loaded", (names, loaded) => {
+  const programs = names.map((rules, at) => programOf(at + 1, "", "", rules));
+  const modules = programs.reduce((earlier, own) => joinPrograms(own, earlier));
+  const paths = new RealmProgram(modules).modulesFor(1).map(({ path }) => path);
+  expect(paths.flatMap((path) => /^\/shop-(\d)\.mjs$/.exec(path)?.[1] ?? []).join()).toBe(loaded);
 });

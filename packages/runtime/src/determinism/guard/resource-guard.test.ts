@@ -10,7 +10,9 @@ import { env } from "node:process";
 import { PassThrough } from "node:stream";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { runInThisContext } from "node:vm";
 import { Worker } from "node:worker_threads";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Resource } from "@destiny/core/service/interface/resources";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
@@ -21,9 +23,9 @@ const FILE = fileURLToPath(import.meta.url);
 const SOCKET = join(tmpdir(), `resource-guard-${process.pid}.socket`);
 const require = createRequire(import.meta.url);
 
-function resultOf(command: () => unknown, featureLevel = 5, allow: Resource[] = []): unknown {
+function resultOf(command: () => unknown, allow: Resource[] = []): unknown {
   const defined = defineService({ name: "any", allow, initial: () => ({}), commands: { command } });
-  const service = guardService(defined.create(), { featureLevel }, () => undefined);
+  const service = guardService(defined.create(), { featureLevel: NEWEST_FEATURE_LEVEL }, () => undefined);
   return decodeJson(service.apply(defined.command("command")));
 }
 
@@ -43,33 +45,37 @@ test.each<[string, Resource, () => unknown]>([
   ["Worker()", "processes", () => new Worker("", { eval: true })],
   ["net.connect()", "network", () => connect(SOCKET)],
   ["server.listen()", "network", () => createServer().listen(SOCKET)],
-])("%s throws in a command at level 5, and names the resource %s", (name, resource, use) => {
+])("%s throws in a command, and names the resource %s", (name, resource, use) => {
   expect(() => resultOf(use)).toThrow(
     `${name} cannot be used in a service: each replica has its own ${resource}`,
   );
 });
 
-test("a command reads a file and a variable at level 4, and at level 5 only if both are allowed", () => {
+test("a command reads a file and a variable only if both are allowed", () => {
   const read = () => [existsSync(FILE), process.env["PATH"], process.env["NODE_ENV"]];
-  expect(resultOf(read, 4)).toEqual(read());
-  expect(resultOf(read, 5, ["files", "environment"])).toEqual(read());
-  expect(() => resultOf(read, 5, ["files"])).toThrow("process.env.PATH");
+  expect(resultOf(read, ["files", "environment"])).toEqual(read());
+  expect(() => resultOf(read, ["files"])).toThrow("process.env.PATH");
 });
 
-test("a command at level 5 can log, assert and require Node's modules, and finds NODE_ENV to be production", () => {
+test("a command can log, assert and require Node's modules", () => {
   const output = new PassThrough();
   resultOf(() => new Console(output).log({ paid: 1 }));
   expect(String(output.read())).toContain("paid");
   expect(() => resultOf(() => assert.ok(false))).toThrow(assert.AssertionError);
   expect(() => resultOf(() => assert.deepStrictEqual([1], [2]))).toThrow(assert.AssertionError);
   expect(resultOf(() => require("node:path").posix.sep)).toBe("/");
-  expect(resultOf(() => process.env["NODE_ENV"])).toBe("production");
+});
+
+test("NODE_ENV throws in the program's own files, and is production in a package", () => {
+  const readerAt = (filename: string) => runInThisContext("() => process.env.NODE_ENV", { filename });
+  expect(() => resultOf(readerAt("/app/service.js"))).toThrow("process.env.NODE_ENV cannot be used");
+  expect(resultOf(readerAt("/app/node_modules/any/index.js"))).toBe("production");
 });
 
 test("a command that is allowed only processes starts one, although Node reads the environment for it", () => {
-  expect(resultOf(() => spawnSync("true").status, 5, ["processes"])).toBe(0);
+  expect(resultOf(() => spawnSync("true").status, ["processes"])).toBe(0);
 });
 
 test("defineService refuses an unknown resource in allow", () => {
-  expect(() => resultOf(() => 1, 5, ["file" as Resource])).toThrow('not ["file"]');
+  expect(() => resultOf(() => 1, ["file" as Resource])).toThrow('not ["file"]');
 });

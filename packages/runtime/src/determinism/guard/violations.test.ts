@@ -1,6 +1,6 @@
 import { randomFillSync } from "node:crypto";
 import { inspect } from "node:util";
-import { rulesOf } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
@@ -10,8 +10,8 @@ import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { guardService } from "../../execution/guard-service.ts";
-import { ResourceUses } from "../../rule-sets/released/resource-uses.ts";
 
+const featureLevel = NEWEST_FEATURE_LEVEL;
 const log = (): void => undefined;
 const compare = (): number => "a".localeCompare("b");
 
@@ -32,7 +32,7 @@ function cached(use: () => unknown): () => unknown {
 }
 
 /** A replica whose command counts, emits, and returns the result of `use`. */
-function replicaWith(use: () => unknown, featureLevel = 5) {
+function replicaWith(use: () => unknown) {
   const defined = defineService({
     name: "any",
     initial: () => ({ count: 0 }),
@@ -45,8 +45,8 @@ function replicaWith(use: () => unknown, featureLevel = 5) {
     },
     queries: { count: (state) => state.count },
   });
-  const uses = new ResourceUses(log);
-  const service = guardService(defined.create(), { featureLevel }, log, { onCaught: uses.noteCaught });
+  const warnings: string[] = [];
+  const service = guardService(defined.create(), { featureLevel }, (_, text) => warnings.push(text));
   const events: unknown[] = [];
   const runner = new OperationRunner({
     service,
@@ -68,7 +68,7 @@ function replicaWith(use: () => unknown, featureLevel = 5) {
     return outcome.ok ? decodeJson(outcome.result) : outcome.text;
   }
   const effects = () => [decodeJson(service.query(defined.query("count"))), events.length];
-  return { call, effects, uses, work: runner.work };
+  return { call, effects, warnings, work: runner.work };
 }
 
 test.each<[string, () => unknown]>([
@@ -83,11 +83,10 @@ test.each<[string, () => unknown]>([
   expect(effects()).toEqual([0, 0]);
 });
 
-test("a command that catches a violation succeeds at level 4, and its replica is not ready for level 5", () => {
-  const { call, uses } = replicaWith(() => orNull(compare), 4);
-  expect(call()).toBeNull();
-  expect(uses.flawAt(rulesOf({ featureLevel: 4 }))).toBeNull();
-  expect(uses.flawAt(rulesOf({ featureLevel: 5 }))).toContain("localeCompare()");
+test("a violation that only the first run has met is logged once", () => {
+  const { call, warnings } = replicaWith(cached(() => orNull(compare)));
+  expect([call(), call()]).toEqual([null, null]);
+  expect(warnings).toEqual([expect.stringContaining("has gone on after an error of the guard")]);
 });
 
 test.each<[string, () => unknown]>([
@@ -103,15 +102,6 @@ test.each<[string, () => unknown]>([
 test("a command that returns Date.now() waits for the agreed time, and takes effect once", () => {
   const { call, effects } = replicaWith(() => Date.now());
   expect([call(), call(7), effects()]).toEqual(["waits", 7, [1, 1]]);
-});
-
-test("a command that caches the clock waits for the agreed time at level 4", () => {
-  expect(
-    replicaWith(
-      cached(() => Date.now()),
-      4,
-    ).call(),
-  ).toBe("waits");
 });
 
 test("a module that caches whether a time zone exists fails at each use of the zone", () => {
@@ -147,10 +137,10 @@ test("a key function and an initial that catch a violation fail with its cause",
     collections: { items: collection<number>().withIndexes({ byText: () => orNull(compare) ?? 0 }) },
     commands: { add: ({ items }) => items.set("a", 1) },
   });
-  const service = guardService(indexed.create(), { featureLevel: 5 }, log);
+  const service = guardService(indexed.create(), { featureLevel }, log);
   expect(() => service.apply(indexed.command("add"))).toThrow(/index byText failed.*localeCompare/);
   const founded = defineService({ name: "any", initial: () => [orNull(compare)], commands: {} });
-  expect(() => guardService(founded.create(), { featureLevel: 5 }, log)).toThrow(/initial.*localeCompare/);
+  expect(() => guardService(founded.create(), { featureLevel }, log)).toThrow(/initial.*localeCompare/);
 });
 
 function indexedBy(use: () => unknown) {
@@ -159,7 +149,7 @@ function indexedBy(use: () => unknown) {
     collections: { items: collection<number>().withIndexes({ by: () => String(use()) }) },
     commands: { add: ({ items }) => items.set("a", 1) },
   });
-  const service = guardService(defined.create(), { featureLevel: 5 }, log);
+  const service = guardService(defined.create(), { featureLevel }, log);
   return { state: service.state, add: () => service.apply(defined.command("add")) };
 }
 
@@ -193,6 +183,6 @@ test("an initial that changes its founding data gets the original data when it i
     commands: {},
     queries: { owners: (state) => state.owners },
   });
-  const service = guardService(defined.create(), { featureLevel: 5, founding: ["ann"] }, log);
+  const service = guardService(defined.create(), { featureLevel, founding: ["ann"] }, log);
   expect(decodeJson(service.query(defined.query("owners")))).toEqual(["ann", "bank"]);
 });

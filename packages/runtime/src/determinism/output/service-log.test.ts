@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -23,11 +24,11 @@ function open(wasExecuted = false) {
   const options = { ...log.follow(() => wasExecuted), hash: digestOf, explainsFailures: true };
   const call = (run: () => void, isScheduled = false): void => {
     const apply = (): Uint8Array => {
-      inScope("unguarded service", run);
+      inScope("guarded service", run);
       return new Uint8Array(0);
     };
     const service = { state: new KeyValue().state, apply, query: apply };
-    new OperationRunner({ ...options, service, parameters: { featureLevel: 4 } }).runOne(
+    new OperationRunner({ ...options, service, parameters: { featureLevel: NEWEST_FEATURE_LEVEL } }).runOne(
       encodeOperation(OperationKind.Command, encodeJson(["pay"])),
       { caller: "a", origin: "b", isScheduled, seq: 1, entry: 0, time: 0 },
       0,

@@ -2,6 +2,7 @@
 // A small module with those names is loaded in place of such a version (docs/adr/code.md).
 import { hash } from "node:crypto";
 import { present } from "@destiny/core/kernel/invariant";
+import { namesEarlierRules } from "@destiny/core/service/interface/rules-name";
 import { type Shapes, shapesOf } from "@destiny/core/service/versions/alike";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -17,6 +18,7 @@ export interface Summary {
   readonly shapes: Shapes;
   /** Whether `fromPrevious` has functions, which also need the schemas of the version before. */
   readonly convertsCalls: boolean;
+  readonly namesRules: boolean;
   /** The argument of {@link PLACEHOLDER}; absent if later versions may run code of this one. */
   readonly declarations?: object;
 }
@@ -46,8 +48,18 @@ export function summaryOf(defined: ServiceVersion): Summary {
     convertEach,
     repairEach,
   } = inPlace?.declared ?? {};
-  const summary = { version, shapes: hashedShapesOf(contract), convertsCalls: hasFunction(fromPrevious) };
-  if (rules !== "0.7" || allow.length > 0 || previous || hasFunction([fromPrevious, convertEach, repairEach]))
+  const summary = {
+    version,
+    shapes: hashedShapesOf(contract),
+    convertsCalls: hasFunction(fromPrevious),
+    namesRules: rules !== undefined,
+  };
+  if (
+    namesEarlierRules(defined) ||
+    allow.length > 0 ||
+    previous ||
+    hasFunction([fromPrevious, convertEach, repairEach])
+  )
     return summary;
   const declarations = {
     name,
@@ -95,8 +107,8 @@ export function withPlaceholders(
   loaded: number,
 ): Modules {
   const versions = versionsIn(modules).map((own, at): Modules => {
-    const declarations = summaries[at]?.declarations;
-    if (at < loaded || declarations === undefined || summaries[at - 1]?.convertsCalls !== false) return own;
+    const declarations = at < loaded ? undefined : declarationsOf(summaries[at], summaries[at - 1]);
+    if (declarations === undefined) return own;
     const text = `${PLACEHOLDER}(JSON.parse(${JSON.stringify(JSON.stringify(declarations))}));\n`;
     const path = `${own[0]?.path}.placeholder.mjs`;
     return [
@@ -110,6 +122,15 @@ export function withPlaceholders(
     ];
   });
   return versions.reduceRight((previous, own) => joinPrograms(own, previous));
+}
+
+/** The argument of a version's placeholder; undefined if the version must load with its successor. */
+function declarationsOf(summary?: Summary | null, successor?: Summary | null): object | undefined {
+  if (!summary || successor?.convertsCalls !== false) return undefined;
+  // Such a version may have come into force under earlier rules. Level 9 loads it, and a successor can notice
+  // that in its paths and in the random numbers with which it loads.
+  if (!summary.namesRules && successor.namesRules) return undefined;
+  return summary.declarations;
 }
 
 function hasFunction(value: unknown): boolean {

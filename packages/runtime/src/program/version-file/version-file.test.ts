@@ -4,7 +4,7 @@ import { digestOfModules } from "./modules-digest.ts";
 import { outlineOf } from "./outline.ts";
 import type { ProgramModule } from "./program-module.ts";
 import { joinPrograms, programsIn } from "./succession.ts";
-import { digestAt, hasDigest, versionDigestOf } from "./version-digest.ts";
+import { hasDigest, versionDigestOf } from "./version-digest.ts";
 import { decodeVersion, encodeVersion } from "./version-file.ts";
 
 const SHOP = { name: "shop", version: "1" };
@@ -50,11 +50,10 @@ test("a version file is the same for all paths, line ends and layouts of package
   expect(digest).toMatchInlineSnapshot(`"af8918c6947c1baf47dfa215ce9faf7a7e233091980346bdf9d388f5d1f38096"`);
 });
 
-test("a version file also has its program's digest of feature level 6", () => {
-  const { modules, digest } = decoded(program());
-  const released = digestOfModules(program());
-  expect([6, 7].map((featureLevel) => digestAt({ featureLevel }, modules))).toEqual([released, digest]);
-  expect([hasDigest(modules, released), hasDigest(program({ fee: 2 }), released)]).toEqual([true, false]);
+test("a version file also has the digest of its modules, which a stored epoch may name", () => {
+  const { modules } = decoded(program());
+  const stored = digestOfModules(program());
+  expect([hasDigest(modules, stored), hasDigest(program({ fee: 2 }), stored)]).toEqual([true, false]);
 });
 
 test.each([

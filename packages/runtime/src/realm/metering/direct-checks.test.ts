@@ -1,3 +1,4 @@
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
@@ -148,42 +149,38 @@ test("nested schemas accept directly only what Zod gives unchanged, with Zod's o
   expect(accepted.length).toBeGreaterThan(100);
 });
 
-test("only a call that counts sizes leaves Zod out, and its check has a limit", () => {
+test("only a counted call leaves Zod out, and its check has a limit", () => {
   const installed: unknown = Reflect.get(Reflect, FUNCTION_GUARD);
   Reflect.set(Reflect, FUNCTION_GUARD, countingGuard(functionGuard()));
   onTestFinished(() => {
     if (installed === undefined) Reflect.deleteProperty(Reflect, FUNCTION_GUARD);
     else Reflect.set(Reflect, FUNCTION_GUARD, installed);
-    resetMeter(false, 0);
+    resetMeter(false);
   });
   const schema = z.array(z.int("no count"));
   const check = (value: unknown) =>
     runCall(callLimitsOf({ work: 1_000 }), undefined, () => applyToCopy(schema, value, "add"));
 
-  resetMeter(true, 9);
+  resetMeter(true);
   expect(check([1])).toEqual([1]);
   const run = vi.spyOn(schema._zod, "run");
   expect(() => check(Array(50_000).fill(1))).toThrow("units of work");
   expect(run).not.toHaveBeenCalled();
   expect(() => check(["1"])).toThrow("add: [0]: no count");
-  resetMeter(true, 7);
-  check([1]);
+  applyToCopy(schema, [1], "add");
   expect(run).toHaveBeenCalledTimes(2);
-  resetMeter(true, 9);
   Object.assign(schema["~standard"], { validate: refuse });
   expect(() => check([1])).toThrow("add: no");
 });
 
 test.each([
-  [7, 6, 5],
-  [8, 6, 0],
-  [8, 7, 5],
-  [9, 6, 0],
-  [9, 7, 0],
-  [9, 8, 5],
+  [5, 5],
+  [6, 0],
+  [7, 0],
+  [8, 5],
 ])(
-  "at level %i with Zod 4.%i, an argument, entry, event, scheduled call and result run their schema %i times",
-  (level, minor, runs) => {
+  "with Zod 4.%i, an argument, entry, event, scheduled call and result run their schema %i times",
+  (minor, runs) => {
     const content = `import { collection, command, defineService } from "destiny";
     let runs = 0;
     function ZodNumber(def) {
@@ -196,9 +193,9 @@ test.each([
     export default defineService({ name: "s", rules: "0.7", collections: { rows: collection(number) },
       events: { added: number }, commands: { add, runs: () => runs } });`;
     const program = new RealmProgram([{ path: "/app/service.mjs", content, exports: null, imports: {} }]);
-    const rules = { isStrict: true, allowsEnvironment: false, isCounted: true, level };
+    const rules = { allowsEnvironment: false, isCounted: true };
     const service = new RealmService({ program, place: 0, rules });
-    service.state.setFeatureLevel?.(level);
+    service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     const invocation = { check() {}, emit() {}, schedule() {} } as unknown as Invocation;
     expect(decodeJson(service.apply(encodeJson(["add", 2]), invocation))).toBe(2);
     expect(decodeJson(service.apply(encodeJson(["runs"]), invocation))).toBe(runs);

@@ -1,32 +1,21 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { packagedProgram } from "@destiny/testkit/packaged-program";
 import { expect, test } from "vitest";
 import { framesOf } from "../../determinism/output/error-description.ts";
-import { LENIENT, UnlistedProgram } from "../../rule-sets/released/realm/earlier-places.ts";
 import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
 
 /** A service with one command for each body, outside strict mode. A call also increments `state.calls`. */
-function serviceOf(
-  bodies: readonly string[],
-  members = 'rules: "0.7"',
-  isCounted = true,
-  countsSizes = false,
-) {
+function serviceOf(bodies: readonly string[], members = "version: 1", isCounted = true) {
   const content = `const { defineService } = require("destiny"); let kept = 0;
     const nest = (n, value = []) => { while (n--) value = [value]; return value; };
     const bodies = [${bodies.map((body) => `function (n, state) { ${body} }`).join(",\n")}];
     module.exports = defineService({ name: "s", ${members}, initial: () => ({ calls: 0, list: [{}] }),
       commands: { run: (state, [at, n]) => (state.calls += 1, bodies[at](n, state)) }, queries: { calls: (state) => state.calls } });`;
-  const program = new (countsSizes ? RealmProgram : UnlistedProgram)([
-    { path: "/app/service.cjs", content, exports: [], imports: {} },
-  ]);
-  const service = new RealmService({
-    program,
-    place: 0,
-    rules: { ...LENIENT, isCounted, level: countsSizes ? 8 : 7 },
-  });
+  const program = new RealmProgram(packagedProgram(content));
+  const service = new RealmService({ program, place: 0, rules: { allowsEnvironment: false, isCounted } });
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const work = { units: 0 };
   function run(body: string, n = 0, isOrdered = true): unknown {
@@ -78,19 +67,16 @@ try { throw { a: 1 } } catch ({ a }) { return a }
 function* g() { let a = 1; yield\r[a] = [2]; a += n++\r[n] = [a] } return [[...g()].length, n]
 class P { static apply(a, text) { return text.length } } return P.apply(1, "x".repeat(140000))
 const o = {}, a = "a"; try { o[a + a].push(1) } catch ({ message }) { return message }
-const o = { a: 1 }; try { (o.a ?? []).map(String) } catch ({ message }) { return message }
 let u; return Math.max(...u)
 let s = "word ".repeat(4000); while (s && !/^!/.test(s)) s = s.slice(s.match(/^[a-z]+ /)[0].length); return s
 const a = Array(20000).fill(0); for (; n < 20000; n++) a.fill(1, n, n + 1).some((each) => each); return n
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 
-const sizedOf = (bodies: readonly string[]) => once(() => serviceOf(bodies, undefined, true, true));
-const sized = sizedOf(ORDINARY);
 const counted = once(() => serviceOf(ORDINARY));
-const uncounted = once(() => serviceOf(ORDINARY, "version: 1", false));
+const inV8 = (body: string): unknown => JSON.parse(JSON.stringify(new Function("n", body)(0) ?? null));
 
 test.each(ORDINARY)("counting changes no result: %s", (body) => {
-  expect([counted().run(body), sized().run(body)]).toEqual(Array(2).fill(uncounted().run(body)));
+  expect(counted().run(body)).toEqual(inV8(body));
 });
 
 test("an object that begins with a spread keeps its members and their order", () => {
@@ -98,7 +84,7 @@ test("an object that begins with a spread keeps its members and their order", ()
     { ...a, x: 1, w: 2, x: 3, z: 4 }, { ...a, get b() { return 1 }, c: 2 }, { ...a, __proto__: a, constructor: 1 },
     { ...[1].map(String), ...a, m() {} }, { ...JSON.parse('{"__proto__":1}'), a }];
     return [String(make), JSON.stringify(make())]`;
-  expect(serviceOf([body]).run(body)).toEqual(serviceOf([body], "version: 1", false).run(body));
+  expect(serviceOf([body]).run(body)).toEqual(inV8(body));
 });
 
 const ENDLESS = lines(`
@@ -163,96 +149,67 @@ const CAUGHT = "const f = () => f(); try { f() } catch (error) { return error in
 const LOOP = "while (n--);";
 const KEEP = "kept += 1; while (n--); return kept";
 const LATE = "(async () => { for (;;) await 0 })().catch(Object); return 1";
-const ALL = [...ENDLESS, ...DEEP, ...WIDE, UNSEEN, CAUGHT, LOOP, KEEP, LATE];
-const newest = once(() => serviceOf(ALL));
-const released = once(() => serviceOf(ALL, 'rules: "0.6"'));
-const allSized = sizedOf(ALL);
-const endlessSized = once(() => serviceOf(ENDLESS, 'rules: "0.7", limits: { work: 20_000 }', true, true));
+const ALL = [...DEEP, ...WIDE, UNSEEN, CAUGHT, LOOP, KEEP, LATE];
+const limited = once(() => serviceOf(ALL));
+const endless = once(() => serviceOf(ENDLESS, "limits: { work: 20_000 }"));
 
 test.each(ENDLESS)("the limit of work ends, and undoes: %s", (body) => {
-  const { run, calls, work } = newest();
+  const { run, calls, work } = endless();
   const before = calls();
-  expect(() => run(body)).toThrow("limit of 200000 units of work");
-  expect([calls(), work.units]).toEqual([before, 200_000]);
-  expect(() => endlessSized().run(body)).toThrow("limit of 20000 units of work");
-  expect(endlessSized().work.units).toBe(60_000);
+  expect(() => run(body)).toThrow("limit of 20000 units of work");
+  expect([calls(), work.units]).toEqual([before, 60_000]);
 });
 
 test.each(DEEP)("the counted depth ends a call before the stack does: %s", (body) => {
-  for (const { run } of [newest(), allSized()]) {
-    run(body, 980);
-    expect(() => run(body, 1_000)).toThrow("limit of 1000 nested function calls");
-  }
-  released().run(body, 19_980);
-  expect(() => released().run(body, 20_000)).toThrow("limit of 20000 nested function calls");
+  const { run } = limited();
+  run(body, 980);
+  expect(() => run(body, 1_000)).toThrow("limit of 1000 nested function calls");
 });
 
 test.each(WIDE)("arguments are counted: %s", (body) => {
-  for (const { run } of [newest(), allSized()]) {
-    run(body, 50_000);
-    expect(() => run(body, 50_001)).toThrow("limit of 50000 arguments");
-  }
-  released().run(body, 131_072);
-  expect(() => released().run(body, 131_073)).toThrow("limit of 131072 arguments");
+  const { run } = limited();
+  run(body, 50_000);
+  expect(() => run(body, 50_001)).toThrow("limit of 50000 arguments");
 });
 
 test("an overflow of the real stack gives the error and the work of the counted limit", () => {
-  expect(() => released().run(UNSEEN)).toThrow("limit of 20000 nested function calls");
-  expect(released().work.units).toBe(40_000);
+  expect(() => limited().run(UNSEEN)).toThrow("limit of 1000 nested function calls");
+  expect(limited().work.units).toBe(600_000);
 });
 
-test("only earlier rules let a call catch the limit of depth", () => {
-  expect(() => newest().run(CAUGHT)).toThrow("limit of 1000 nested");
-  expect(released().run(CAUGHT)).toBe(true);
+test("a call cannot catch the limit of depth", () => {
+  expect(() => limited().run(CAUGHT)).toThrow("limit of 1000 nested");
 });
 
-test("level 7 counts the depth of a value while the value is written, as 0.7.0 does", () => {
-  const body = "try { JSON.stringify(nest(n, [1n])) } catch (error) { return error.name }";
-  expect(serviceOf([body], 'rules: "0.6"').run(body, 12_000)).toBe("RangeError");
+test("outside a call, the depth has a higher limit, whose error can be caught", () => {
+  const depth = "let n = 0; const f = () => f(n++); try { f() } catch (error) { kept = [error.name, n] }";
+  const [name, reached] = serviceOf(["return kept"], `version: (() => { ${depth} return 1 })()`).run(
+    "return kept",
+  ) as [string, number];
+  expect([name, Math.round(reached / 100)]).toEqual(["RangeError", 200]);
 });
 
 test("an endless callback of a promise ends too", () => {
-  expect([newest().run(LATE), newest().work.units]).toEqual([1, 200_000]);
+  expect([limited().run(LATE), limited().work.units]).toEqual([1, 600_000]);
 });
 
 test("modules are loaded anew after a limit", () => {
-  expect(() => newest().run(KEEP, -1)).toThrow("limit of");
-  expect([newest().run(KEEP), newest().run(KEEP)]).toEqual([1, 2]);
+  expect(() => limited().run(KEEP, -1)).toThrow("limit of");
+  expect([limited().run(KEEP), limited().run(KEEP)]).toEqual([1, 2]);
 });
 
-test("a definition can raise the limit of work, and earlier rules have none", () => {
-  expect(() => newest().run(LOOP, 6e6)).toThrow("raise limits.work");
-  expect(serviceOf([LOOP], 'rules: "0.7", limits: { work: 250_000 }').run(LOOP, 6e6)).toBeNull();
-  expect(released().run(LOOP, 6e6)).toBeNull();
-  expect(() => serviceOf([], 'rules: "0.7", limits: { work: 0.5 }')).toThrow("work must be a whole number");
-  expect(() => serviceOf([], 'rules: "0.7", limits: {}, allow: ["files"]')).toThrow("outside the realm");
-  expect(() => serviceOf([], 'rules: "0.6", limits: {}')).toThrow('must name rules: "0.7"');
+test("a definition can raise the limit of work", () => {
+  expect(() => limited().run(LOOP, 6e6)).toThrow("raise limits.work");
+  expect(serviceOf([LOOP], "limits: { work: 250_000 }").run(LOOP, 6e6)).toBeNull();
+  expect(() => serviceOf([], "limits: { work: 0.5 }")).toThrow("work must be a whole number");
+  expect(() => serviceOf([], 'limits: {}, allow: ["files"]')).toThrow("outside the realm");
 });
 
-test("computing is work outside the order, and inside it only under the newest rules", () => {
+test("computing is work outside the order, and inside it unless the environment is allowed", () => {
   const thousandsOf = ({ run, work }: ReturnType<typeof serviceOf>): number[] =>
     [true, false].map((isOrdered) => Number(run(LOOP, 1e6, isOrdered)) + Math.round(work.units / 1_000));
-  expect([...thousandsOf(newest()), ...thousandsOf(released())]).toEqual([33, 40, 0, 40]);
-  expect(thousandsOf(serviceOf([LOOP], 'rules: "0.7", allow: ["environment"]'))).toEqual([0, 40]);
-});
-
-test("built-ins without a fast path count each item", () => {
-  const stepsPerItem = {
-    "[1].flatMap(() => a)": 20,
-    "a.copyWithin(0, 1)": 10,
-    "Object.freeze(a).slice()": 10,
-    "Object.freeze(a).lastIndexOf(1)": 5,
-    "a.some(Number.isNaN)": 1,
-    "b.toReversed()": 2,
-    "s.split(/,/)": 4,
-  };
-  const calls = ["", ...Object.keys(stepsPerItem)];
-  const bodies = calls.map(
-    (call) => `const a = Array(n).fill(0), b = new Uint8Array(n), s = "a".repeat(n); ${call}`,
-  );
-  const { run, work } = serviceOf(bodies);
-  const [base = 0, ...units] = bodies.map((body) => Number(run(body, 10_000, false)) + work.units);
-  expect(units.map((each) => Math.round((each - base) / 100))).toEqual(Object.values(stepsPerItem));
+  expect(thousandsOf(limited())).toEqual([33, 40]);
+  expect(thousandsOf(serviceOf([LOOP], 'allow: ["environment"]'))).toEqual([0, 40]);
 });
 
 test("the costs stay as they are, because they decide results", () => {
@@ -260,9 +217,8 @@ test("the costs stay as they are, because they decide results", () => {
     counted().run(body, 0, false);
     return Math.round(100 * counted().work.units);
   });
-  expect(steps.join(" ")).toBe(
-    "1889 1842 1893 2408 7749 8515 17770 1992 2352 2353 2368 2358 2002 1907 2135 2454 133882 1288844 " +
-      "1594844 2557 2235 1977 2712 2165 2109 2057 1967 2070 1943 2353 1943 19865 2363 2368 2350 690919 6921863",
+  expect(steps.join(" ")).toMatchInlineSnapshot(
+    `"2558 2457 2574 10328 32914 26649 53493 2724 11105 11019 11047 11004 2780 2948 4769 6777 2679360 10406411 4781420 4991 3755 2748 4243 3546 6147 2815 2749 3096 2726 3932 3684 109002 11219 11083 1509847 9122500"`,
   );
 });
 
@@ -275,5 +231,7 @@ test("a logged stack has the columns of the source", () => {
       return framesOf(error)[0];
     }
   };
-  expect([frameOf(true), frameOf(false)]).toEqual(Array(2).fill("    at /app/service.cjs:3:68"));
+  expect([frameOf(true), frameOf(false)]).toEqual(
+    Array(2).fill("    at /app/node_modules/service/index.js:3:68"),
+  );
 });

@@ -1,4 +1,5 @@
-// The functions that Destiny hands to a service are counted from feature level 9.
+// The functions that Destiny hands to a service are counted.
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { failureText } from "@destiny/core/service/values/failure-text";
 import { expect, test } from "vitest";
@@ -61,15 +62,15 @@ const OTHERS = {
 const BODIES = [...Object.values(COUNTED), ...Object.values(OTHERS)];
 
 /** Returns a function that runs one of the bodies, and gives the text of its failure and its own steps. */
-function serviceAt(level: number): (body: string, n?: number) => { failure?: string; ownSteps: number } {
+function newService(): (body: string, n?: number) => { failure?: string; ownSteps: number } {
   const content = `${TOP} const all = [${BODIES.map((body) => `(state, n) => { ${body} }`)}];
     export default defineService({ name: "s", rules: "0.7", limits: { work: ${WORK_MAX} }, initial: () => ({}),
       commands: { run(state, [at, n], context) { all[at](state, n); context.now; } } });`;
   const modules = [{ path: "/app/service.mjs", content, exports: null, imports: {} }];
   const program = new RealmProgram(modules, { name: "s", version: "1" });
-  const rules = { isStrict: true, allowsEnvironment: false, isCounted: true, markedMembers: true, level };
+  const rules = { allowsEnvironment: false, isCounted: true };
   const service = new RealmService({ program, place: 0, rules });
-  service.state.setFeatureLevel?.(level);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   return (body, n = 0) => {
     let ownSteps = 0;
     const now = (): number => {
@@ -86,40 +87,36 @@ function serviceAt(level: number): (body: string, n?: number) => { failure?: str
   };
 }
 
-const atLevel8 = serviceAt(8);
-const atLevel9 = serviceAt(9);
+const outcomeOf = newService();
 
-test.each(Object.entries(COUNTED))("only level 9 counts %s", (_, body) => {
-  const { failure = "", ownSteps } = atLevel8(body);
-  expect([failure.includes(LIMIT), ownSteps]).toEqual([false, 0]);
-  expect(atLevel9(body).failure).toContain(LIMIT);
+test.each(Object.entries(COUNTED))("the limit of work covers %s", (_, body) => {
+  expect(outcomeOf(body).failure).toContain(LIMIT);
 });
 
 test("an ordinary use has the recorded count, at its first call and later", () => {
-  const run = serviceAt(9);
+  const run = newService();
   expect([run(OTHERS.ordinary), run(OTHERS.ordinary)]).toEqual([{ ownSteps: 2_111 }, { ownSteps: 2_111 }]);
 });
 
 test("measuring runs no getter, and ends at a cycle", () => {
-  expect(atLevel9(OTHERS.getter).failure).toBe("1");
-  expect(atLevel9(OTHERS.cycle).failure).toBeUndefined();
+  expect(outcomeOf(OTHERS.getter).failure).toBe("1");
+  expect(outcomeOf(OTHERS.cycle).failure).toBeUndefined();
 });
 
 test("a service's functions and the built-ins get no price by passing through an own function", () => {
-  expect(atLevel9(OTHERS.passedThrough)).toEqual({ ownSteps: 0 });
+  expect(outcomeOf(OTHERS.passedThrough)).toEqual({ ownSteps: 0 });
 });
 
 test("a call that passes the accessors of built-ins through an own function changes no later count", () => {
-  expect(atLevel9(OTHERS.accessorsPassed).failure).toBeUndefined();
-  expect(atLevel9(OTHERS.accessorsCalled)).toEqual({ ownSteps: 0 });
+  expect(outcomeOf(OTHERS.accessorsPassed).failure).toBeUndefined();
+  expect(outcomeOf(OTHERS.accessorsCalled)).toEqual({ ownSteps: 0 });
 });
 
-test("a call that is close to its limit at level 8 passes at level 9", () => {
+test("own functions have room of their own in a call that is close to its limit", () => {
   let passing = 0;
   for (let step = 2 ** 16; step >= 64; step /= 2)
-    if (atLevel8(OTHERS.ofState, passing + step).failure === undefined) passing += step;
-  expect(atLevel8(OTHERS.ofState, passing + 64).failure).toContain(LIMIT);
-  const { failure, ownSteps } = atLevel9(OTHERS.ofState, passing - 64);
-  expect(failure).toBeUndefined();
-  expect(ownSteps).toBeGreaterThan(10_000);
+    if (outcomeOf(OTHERS.ofState, passing + step).failure === undefined) passing += step;
+  expect(outcomeOf(OTHERS.ofState, passing + 64).failure).toContain(LIMIT);
+  expect(passing).toBe(19_712);
+  expect(outcomeOf(OTHERS.ofState, passing).ownSteps).toBeGreaterThan(10_000);
 });

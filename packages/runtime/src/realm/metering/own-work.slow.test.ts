@@ -1,4 +1,5 @@
 // The work that Destiny itself does in a call: for values, the context, the state, errors and the listed built-ins.
+import { runInThisContext } from "node:vm";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
@@ -6,12 +7,12 @@ import { withDetails } from "@destiny/core/service/values/failure-details";
 import { failureText } from "@destiny/core/service/values/failure-text";
 import { beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { runGuarded } from "../../determinism/guard/guarded-invocation.ts";
-import { fixedNodeEnv, refuseUse, setResourcePolicy } from "../../determinism/guard/resource-guard.ts";
+import { fixedNodeEnv, setAllowed } from "../../determinism/guard/resource-guard.ts";
 import { describeError } from "../../determinism/output/error-description.ts";
 import { RecentCalls } from "../../determinism/output/recent-calls.ts";
 import { withoutGetters } from "../../determinism/output/thrown-values.ts";
-import { ENTERED } from "../../rule-sets/current/hosting.ts";
-import { hostingOf } from "../../rule-sets/placement.ts";
+import { placeInRealm } from "../../placement/placement.ts";
+import { RealmService } from "../realm-service.ts";
 import { countingGuard, runCall, runStep } from "./budgets.ts";
 import { countSteps, resetMeter } from "./meter.ts";
 
@@ -89,15 +90,15 @@ const HEAVY = 'times(20, () => no(1)); throw new Error("heavy")';
 const id = vi.fn(() => "a".repeat(32));
 
 /** Returns a function that runs one of the bodies, and gives what that body throws. */
-function serviceOf(state: string, bodies: string[], countsSizes: boolean): (body: string) => unknown {
+function serviceOf(state: string, bodies: string[]): (body: string) => unknown {
   const content = `${TOP} const all = [${bodies.map((body) => `(state, context) => { ${body} }`)}];
-    export default defineService({ name: "s", rules: "0.7", limits: { work: ${WORK_MAX} }, ${state},
+    export default defineService({ name: "s", limits: { work: ${WORK_MAX} }, ${state},
       commands: { run: (state, at, context) => all[at](state, context) } });`;
   const modules = [{ path: "/app/service.mjs", content, exports: null, imports: {} }];
-  const version = { name: "s", version: "1", rules: "0.7", allow: [] };
-  const placed = hostingOf({ rules: "0.7" }).place(() => modules, version as never, ENTERED);
+  const version = { name: "s", version: "1", allow: [] };
+  const placed = placeInRealm(() => modules, version as never);
   if (typeof placed !== "object") throw new Error(placed);
-  const service = new placed.Service({ ...placed, rules: { ...placed.rules, level: countsSizes ? 8 : 7 } });
+  const service = new RealmService(placed);
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const methods = { id, now: () => 1, check() {}, emit() {}, schedule: () => 1, cancel: () => false };
   return (body) => {
@@ -110,14 +111,13 @@ function serviceOf(state: string, bodies: string[], countsSizes: boolean): (body
   };
 }
 
-const services = new Map<string, ReturnType<typeof serviceOf>>();
+const services = new Map<boolean, ReturnType<typeof serviceOf>>();
 
-function thrownBy(body: string, countsSizes = true): unknown {
+function thrownBy(body: string): unknown {
   const isPlain = Object.values(WITH_PLAIN_STATE).includes(body);
   const bodies = [...Object.values(isPlain ? WITH_PLAIN_STATE : WITH_COLLECTIONS), ORDINARY, HEAVY];
-  const name = `${isPlain} ${countsSizes}`;
-  const run = services.get(name) ?? serviceOf(isPlain ? PLAIN : COLLECTIONS, bodies, countsSizes);
-  services.set(name, run);
+  const run = services.get(isPlain) ?? serviceOf(isPlain ? PLAIN : COLLECTIONS, bodies);
+  services.set(isPlain, run);
   return run(body);
 }
 
@@ -127,18 +127,11 @@ beforeAll(() => {
 });
 
 test.each(Object.entries({ ...WITH_COLLECTIONS, ...WITH_PLAIN_STATE }))(
-  "only level 8 counts %s",
+  "the limit of work covers %s",
   (_, body) => {
-    expect(failureText(thrownBy(body, false))).not.toContain(LIMIT);
     expect(failureText(thrownBy(body))).toContain(LIMIT);
   },
 );
-
-test("level 7 still tells the exact size of a value that is too large", () => {
-  expect(failureText(thrownBy("return labels", false))).toBe(
-    "the result has 2000701 bytes, and may have 262143",
-  );
-});
 
 test("a call computes each of its ids once", () => {
   id.mockClear();
@@ -164,7 +157,7 @@ test("no code of a thrown value runs after its call", () => {
     'throw new Proxy(new Error("a"), { getPrototypeOf() { times.reads++; return Error.prototype } })',
   ];
   const reads = "throw String(times.reads)";
-  const run = serviceOf(COLLECTIONS, [...bodies, reads], true);
+  const run = serviceOf(COLLECTIONS, [...bodies, reads]);
   for (const body of bodies) {
     const error = run(body);
     const before = run(reads);
@@ -180,7 +173,7 @@ test("a background step counts the getters of an error", () => {
   const fail = (): never => {
     throw Object.defineProperty(new Error("a"), "message", { get: () => countSteps(1e6) });
   };
-  resetMeter(true, 8);
+  resetMeter(true);
   expect(() => runStep(callLimitsOf({ work: WORK_MAX }), () => guard.pure(fail))).toThrow(LIMIT);
 });
 
@@ -192,10 +185,11 @@ test("the description of a rejected promise runs no getter", () => {
 });
 
 test("a package's reads of NODE_ENV are counted", () => {
-  const before = setResourcePolicy({ allow: [], onUse: refuseUse });
-  onTestFinished(() => void setResourcePolicy(before));
-  const read = (): unknown => Array.from({ length: 1_000 }, () => fixedNodeEnv(read));
-  resetMeter(true, 8);
+  const before = setAllowed([]);
+  onTestFinished(() => void setAllowed(before));
+  const reader = "(fixed) => Array.from({ length: 1000 }, () => fixed(fixed))";
+  const read = () => runInThisContext(reader, { filename: "/app/node_modules/any.js" })(fixedNodeEnv);
+  resetMeter(true);
   const limits = callLimitsOf({ work: WORK_MAX });
   expect(() => runCall(limits, undefined, () => runGuarded(undefined, read))).toThrow(LIMIT);
 });

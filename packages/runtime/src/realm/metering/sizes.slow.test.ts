@@ -1,15 +1,14 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { packagedProgram } from "@destiny/testkit/packaged-program";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
 
 const PLAIN = { isCounted: false };
-const LEVEL_7 = { isCounted: true, markedMembers: true };
-const LEVEL_8 = { ...LEVEL_7, level: 8 };
-const LEVEL_9 = { ...LEVEL_7, level: 9 };
+const COUNTED = { isCounted: true };
 const work = { units: 0 };
 
 /** Returns a function that runs one of the bodies as a command. The service is made at the first run. */
@@ -22,13 +21,13 @@ function runnerOf(
     const text = (n, part = "1") => part.repeat(n), list = (n) => Array.from({ length: n }, (_, i) => i);
     const wide = (n) => Object.fromEntries(list(n).map((i) => ["k" + i, i]));
     const bodies = [${bodies.map((body) => `function () { ${body} }`).join(",\n")}];
-    module.exports = defineService({ name: "s", rules: "0.7", limits: { work: ${limit} }, initial: () => ({}),
+    module.exports = defineService({ name: "s", limits: { work: ${limit} }, initial: () => ({}),
       commands: { run: (_, at) => (0, bodies[at])() } });`;
   let service: RealmService | undefined;
   return (body) => {
     if (service === undefined) {
-      const program = new RealmProgram([{ path: "/app/service.cjs", content, exports: [], imports: {} }]);
-      const rules = { isStrict: false, allowsEnvironment: false, ...compilation };
+      const program = new RealmProgram(packagedProgram(content));
+      const rules = { allowsEnvironment: false, ...compilation };
       service = new RealmService({ program, place: 0, rules });
       service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     }
@@ -108,12 +107,10 @@ const f = () => {}; const { a } = f();
 with ({ a: 1, f() { return this.a } }) return f(1)
 `).map((body) => `try { return (function () { ${body} })() } catch (error) { return error.message }`);
 const plain = runnerOf(ORDINARY, PLAIN);
-const sized = runnerOf(ORDINARY, LEVEL_8);
-const lower = runnerOf(ORDINARY, LEVEL_9);
+const sized = runnerOf(ORDINARY, COUNTED);
 
 test.each(ORDINARY)("counting sizes changes no result or message: %s", (body) => {
   expect(sized(body)).toEqual(plain(body));
-  expect(lower(body)).toEqual(plain(body));
 });
 
 /** `E` stands for an expression, `R` for one that gives an object, and `T` for the target of an assignment. */
@@ -141,7 +138,7 @@ test("random expressions keep their results and the order of their effects", asy
     try { log.push(String(${expressionOf(choices)})) } catch (error) { log.push(error.name) } return [log, String(x), String(y)]`,
   );
   const expected = runnerOf(bodies, PLAIN);
-  const actual = runnerOf(bodies, LEVEL_8);
+  const actual = runnerOf(bodies, COUNTED);
   for (const body of bodies) expect(actual(body), body).toEqual(expected(body));
 });
 
@@ -186,14 +183,10 @@ a = []; a[1e6] = 1 | for (let j = 0; j < 50; j++) a.pop()
 a = Error | a(), a(), a()
 a = new Set() | for (const j of [0, 1000]) a.add(BigInt(i + j) << 64n)
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
-const earlier = runnerOf(COSTLY, LEVEL_7, 10_000);
-const present = runnerOf(COSTLY, LEVEL_8, 10_000);
-const later = runnerOf(COSTLY, LEVEL_9, 10_000);
+const costly = runnerOf(COSTLY, COUNTED, 10_000);
 
-test.each(COSTLY)("only levels from 8 count the size in: %s", (body) => {
-  expect(earlier(body)).toBeNull();
-  expect(() => present(body)).toThrow("limit of 10000 units of work");
-  expect(() => later(body)).toThrow("limit of 10000 units of work");
+test.each(COSTLY)("the size counts in: %s", (body) => {
+  expect(() => costly(body)).toThrow("limit of 10000 units of work");
 });
 
 test.each([
@@ -204,7 +197,7 @@ test.each([
   "for (const { ...rest } of [a]);",
 ])("a list counts before it is copied: %s", (use) => {
   const body = `const a = Object.defineProperty(Array(9e6), 1, { enumerable: true, get() { throw new Error("read") } }); ${use}`;
-  expect(() => runnerOf([body], LEVEL_8)(body)).toThrow("units of work");
+  expect(() => runnerOf([body], COUNTED)(body)).toThrow("units of work");
 });
 
 const CHEAP = lines(`
@@ -225,14 +218,14 @@ let out = ""; for (let i = 0; i < 6e3; i++) if (!out.endsWith("x")) out = out + 
 const a = new Proxy(list(1e4), {}); for (let i = 0; i < 500; i++) a.includes(i), a.lastIndexOf(9999 - i)
 let n = 4.9e6; while (n--); Number(text(1e6))
 `);
-const cheap = runnerOf(CHEAP, LEVEL_8);
+const cheap = runnerOf(CHEAP, COUNTED);
 
 test.each(CHEAP)("a large operand alone fails no call: %s", (body) => {
   expect(cheap(body)).toBeNull();
 });
 
 /** The values, and an operation that is repeated 200 times. */
-const LOWERED = lines(`
+const EVERYDAY = lines(`
 a = text(2e4) | a.indexOf("Z")
 a = text(2e3) | a.split("Z")
 a = text(2e3) | a.replace("1", "2")
@@ -252,15 +245,9 @@ a = wide(8), key = "k1" | a[key] = i
 a = new Date(0) | a.toDateString()
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 200; i++) ")}`);
 
-test("level 9 has lower prices for everyday operations, and those of level 8 stay", () => {
-  const [before, now] = [LEVEL_8, LEVEL_9].map((rules) => {
-    const run = runnerOf(LOWERED, rules);
-    return LOWERED.map((body) => run(body) ?? Math.round(work.units)).join(" ");
-  });
-  expect(before).toMatchInlineSnapshot(
-    `"1501 6158 6210 12171 12195 35156 15156 51185 1364 7554 27744 80320 1156 1178 788 288 1684"`,
-  );
-  expect(now).toMatchInlineSnapshot(
+test("everyday operations have low prices", () => {
+  const run = runnerOf(EVERYDAY, COUNTED);
+  expect(EVERYDAY.map((body) => run(body) ?? Math.round(work.units)).join(" ")).toMatchInlineSnapshot(
     `"409 202 3192 6139 6195 5156 5156 14023 366 3044 14744 8316 470 460 345 91 304"`,
   );
 });
@@ -278,17 +265,17 @@ a = list(400) | ((...all) => all)(...a)
 a = new Proxy(wide(16), {}) | for (let j = 0; j < 6; j++) ({ ...a })
 a = {} | for (let j = 0; j < 16; j++) a["k" + j + i] = 1
 `).map((line) => `let ${line.replace(" | ", "; for (let i = 0; i < 1000; i++) ")}`);
-const stillCostly = runnerOf(STILL_COSTLY, LEVEL_9, 10_000);
+const stillCostly = runnerOf(STILL_COSTLY, COUNTED, 10_000);
 
-test.each(STILL_COSTLY)("level 9 still counts the size in: %s", (body) => {
+test.each(STILL_COSTLY)("the size still counts in: %s", (body) => {
   expect(() => stillCostly(body)).toThrow("limit of 10000 units of work");
 });
 
-test("a version from level 7 has more room for sizes, and no more for steps", () => {
+test("with the parameter limitsLevel, a version has more room for sizes, and no more for steps", () => {
   const copying = (count: number) => `const a = list(1e4); for (let i = 0; i < ${count}; i++) a.slice()`;
   const bodies = [copying(12_000), copying(15_000), "let n = 6e6; while (n--);"];
-  const kept = runnerOf(bodies, { ...LEVEL_9, limitsLevel: 7 });
-  const renewed = runnerOf(bodies, LEVEL_9);
+  const kept = runnerOf(bodies, { ...COUNTED, limitsLevel: 7 });
+  const renewed = runnerOf(bodies, COUNTED);
   expect(kept(copying(12_000))).toBeNull();
   expect(() => renewed(copying(12_000))).toThrow("limit of 200000 units");
   expect(() => kept("let n = 6e6; while (n--);")).toThrow("limit of 200000 units");
@@ -298,7 +285,7 @@ test("a version from level 7 has more room for sizes, and no more for steps", ()
 
 test("a sum of thousands of terms compiles", () => {
   const body = `const a = 1; return a${" + a".repeat(3_499)}`;
-  expect(runnerOf([body], LEVEL_8)(body)).toBe(3_500);
+  expect(runnerOf([body], COUNTED)(body)).toBe(3_500);
 });
 
 test.each([
@@ -306,25 +293,24 @@ test.each([
   ["the hidden members of a function", "Object.assign({}, function () { 'a' })", "'a'", "'use strict'"],
 ])("a count does not depend on %s", (_, body, part, other) => {
   const bodies = [body, body.replace(part, other)];
-  const run = runnerOf(bodies, LEVEL_8);
+  const run = runnerOf(bodies, COUNTED);
   const [first, second] = bodies.map((each) => run(each) ?? work.units);
   expect(second).toBe(first);
 });
 
 test("the prices stay as they are, because they decide results", () => {
   const bodies = COSTLY.map((body) => body.replace("i < 1000", "i < 2"));
-  const run = runnerOf(bodies, LEVEL_8);
+  const run = runnerOf(bodies, COUNTED);
   const steps = bodies.map((body) => run(body) ?? Math.round(100 * work.units));
-  expect(steps.join(" ")).toBe(
-    "164282 164282 164282 29273 29526 29437 29317 29283 29352 39605 29439 24324 24429 24429 84502 " +
-      "170510 92905 30852 71577 41891 293793 62079 58095 13875 14007 19995 43295 34779 39569 31858 136409 10195 12737 12493 172380 11110 9061 2585",
+  expect(steps.join(" ")).toMatchInlineSnapshot(
+    `"164282 164282 164282 29273 29526 29437 29317 29283 29352 39467 29439 24304 24409 24409 84502 170510 92905 30833 45557 41891 293793 59811 56927 13875 14007 19995 43295 33485 39569 31858 136409 10195 12737 12493 172380 11110 9061 2585"`,
   );
 });
 
 test("a count does not depend on earlier calls", () => {
   const leaves = "const a = text(500); a + a; ({})[text(2e4)]; Array.prototype[5e3] = 1";
   const reads = "text(1000)[0]; ({})[text(2e4, 'b')]; for (const key in Array.prototype);";
-  const run = runnerOf([leaves, reads], LEVEL_8);
+  const run = runnerOf([leaves, reads], COUNTED);
   const [first, , second] = [reads, leaves, reads].map((body) => run(body) ?? work.units);
   expect(second).toBe(first);
 });

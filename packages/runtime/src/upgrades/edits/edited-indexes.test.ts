@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
@@ -67,26 +68,23 @@ test.each<[string, Indexes, string]>([
   expect(() => restart(rebuilt, edited, production())).not.toThrow();
 });
 
-test.each([
-  ["0.6", collection(), 'the collection all was stored under rules before "0.7"'],
-  ["0.7", collection().withSums("amount"), "the collection all has other summed fields"],
-] as const)(
-  "under the rules %s, only development takes an edit that needs background steps",
-  (rules, all, cause) => {
-    const stored = defineService({
-      name: "rows",
-      rules,
-      collections: { all: collection() },
-      commands: {},
-      initial: (state) => state.all.set("a", { amount: 1 }),
-    }).create();
-    stored.state.setFeatureLevel?.(7);
-    const edited = defineService({ name: "rows", rules: "0.7", collections: { all }, commands: {} });
-    expect(() => restart(stored, edited, production())).toThrow(cause);
-    const rebuilt = finish(restart(stored, edited, development()));
-    expect(() => restart(rebuilt, edited, production())).not.toThrow();
-  },
-);
+test("only development takes an edit of the summed fields", () => {
+  const stored = defineService({
+    name: "rows",
+    collections: { all: collection() },
+    commands: {},
+    initial: (state) => state.all.set("a", { amount: 1 }),
+  }).create();
+  stored.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+  const edited = defineService({
+    name: "rows",
+    collections: { all: collection().withSums("amount") },
+    commands: {},
+  });
+  expect(() => restart(stored, edited, production())).toThrow("the collection all has other summed fields");
+  const rebuilt = finish(restart(stored, edited, development()));
+  expect(() => restart(rebuilt, edited, production())).not.toThrow();
+});
 
 test("a key function with another text and the same keys is neither refused nor rebuilt", () => {
   for (const check of [production(), development()])
@@ -138,20 +136,16 @@ test("a program without indexes is not run again for its digest", () => {
   expect(() => restart(plain.create(), plain, check)).not.toThrow();
 });
 
-test.each([
-  [5, 3, 3],
-  [5, 39, 39],
-  [4, 39, 0],
-])(
-  "an upgrade at level %i whose shared key function moves entry %i ahead lists %i first",
-  (level, moved, found) => {
+test.each([3, 39])(
+  "an upgrade whose shared key function moves entry %i ahead lists that entry first",
+  (moved) => {
     const shared = { by: (value: number) => (value === moved ? -2 : value || -1) };
     const previous = numbers(shared);
     const next = numbers(shared, { version: 2, previous });
     const running = filled();
     new Convertible(running, [previous, next]).prepare("2")();
-    const upgraded = restart(running, next, production(), level === 5);
+    const upgraded = restart(running, next, production());
     if (moved === 3) expect(() => first(upgraded)).toThrow("is being built");
-    expect(first(finish(upgraded))).toBe(found);
+    expect(first(finish(upgraded))).toBe(moved);
   },
 );

@@ -44,31 +44,22 @@ test("an edit of initial adds new fields at any depth, and neither resets stored
 test.each([
   ["another name", plain({}, { name: "t" }), 'cannot be renamed to "t"'],
   ["collections", collected("c"), "between a plain state and collections"],
-  ["a raised version without previous", plain({}, { version: 2 }), "name that definition as previous"],
+  ["a named version without previous", plain({}, { version: "b" }), "name that definition as previous"],
+  ["a version that is too high", plain({}, { version: 3 }), "raise it by one"],
   ["an async command", plain({}, { commands: { wait: async () => 1 } }), "async functions (wait)"],
 ])("an edit that gives a plain service %s is refused with its cause", (_, edited, cause) => {
   expect(() => new ServiceEdit(plain({}), edited, epoch)).toThrow(cause);
 });
 
-test.each([
-  [3, false],
-  [4, true],
-])(
-  "at feature level %i, an edit to a later version tags the scheduled commands: %s",
-  (featureLevel, tags) => {
-    const before = plain({});
-    const after = plain({}, { version: 2, previous: before });
-    const data = new Convertible(before.create(), [before], true);
-    const edit = new ServiceEdit(before, after, {
-      ...epoch,
-      parameters: { ...epoch.parameters, featureLevel },
-    });
-    const rewrite = vi.fn();
+test("an edit to a later version tags the scheduled commands", () => {
+  const before = plain({});
+  const after = plain({}, { version: 2, previous: before });
+  const data = new Convertible(before.create(), [before], true);
+  const rewrite = vi.fn();
 
-    expect(edit.applyTo(data, { commands: () => [], rewrite })).toBeNull();
-    expect(rewrite.mock.calls.length > 0).toBe(tags);
-  },
-);
+  expect(new ServiceEdit(before, after, epoch).applyTo(data, { commands: () => [], rewrite })).toBeNull();
+  expect(rewrite).toHaveBeenCalled();
+});
 
 test("an edit that renames a collection gets a note on each name", () => {
   expect(new ServiceEdit(collected("a"), collected("b"), epoch).notes.join()).toMatch(

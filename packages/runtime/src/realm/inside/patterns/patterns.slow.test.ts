@@ -8,7 +8,6 @@ import { Matcher } from "./matcher.ts";
 import { firstCharacters } from "./native-bound.ts";
 import { patternPrices } from "./pattern-prices.ts";
 import { Program } from "./program.ts";
-import { V8_SETS } from "./released/v8-sets.ts";
 import { parse } from "./syntax.ts";
 
 type Call = (self: unknown, name: PropertyKey, ...args: unknown[]) => unknown;
@@ -22,26 +21,27 @@ const rules = new Map(patternPrices());
 afterAll(() => {
   for (const [name, each] of Object.entries(statics)) if (each.get) Object.defineProperty(RegExp, name, each);
   Object.defineProperty(RegExp.prototype, "source", sourceMember);
-  resetMeter(false, 0);
+  resetMeter(false);
 });
 
 const native: Call = (self, name, ...args) => Object(self)[name].apply(self, args);
 const priced: Call = (self, name, ...args) => rules.get(Object(self)[name])!(Object(self)[name], self, args);
 
 function counted<Result>(code: () => Result, work = 200_000): { result: Result; steps: number } {
-  resetMeter(true, 8);
   return runCall(callLimitsOf({ work }), undefined, () => ({ result: code(), steps: meter.sizeSteps }));
 }
 
-/** All that a program can see of an operation. */
-function observe(code: () => unknown): string {
-  /(b)(e)/.test("a before");
+/** All that a program can see of an operation. Only instrumented code finds the matcher's last match. */
+function observe(call: Call, code: () => unknown): string {
+  resetMeter(call === priced);
+  call(/(b)(e)/, "test", "a before");
   let result: unknown;
   try {
     result = code();
   } catch (error) {
     result = String(error);
   }
+  resetMeter(call === priced);
   const last = ["input", "$&", "$1", "$2", "$9", "lastParen", "$`", "$'"].map((name) =>
     Reflect.get(RegExp, name),
   );
@@ -52,7 +52,7 @@ function observe(code: () => unknown): string {
 
 /** Runs the matcher, also for syntax that this version of V8 lacks. */
 function offsetsOf(source: string, flags: string, text: string): readonly number[] | undefined {
-  const program = new Program(parse(source, flags), V8_SETS);
+  const program = new Program(parse(source, flags));
   const last = program.isAnchored ? 0 : text.length;
   return new Matcher(program, text, 0).search(firstCharacters(program), last)?.offsets;
 }
@@ -68,8 +68,8 @@ test("the matcher finds what V8 finds, for random patterns", () => {
       const text = draw.text(12);
       const from = each.global || each.sticky ? draw.random.below(text.length + 1) >> 1 : 0;
       each.lastIndex = from;
-      const own = observe(() => counted(() => patternOf(each).findCounting(text, from)).result);
-      const expected = observe(() => each.exec(text));
+      const own = observe(priced, () => counted(() => patternOf(each).findCounting(text, from)).result);
+      const expected = observe(native, () => each.exec(text));
       if (own !== expected) differences.push(`${each} ${from} ${JSON.stringify(text)} ${own} ${expected}`);
     }
   }
@@ -98,7 +98,7 @@ test("all methods give V8's results, for random patterns and for subclasses", ()
     for (const [name, use] of Object.entries(uses)) {
       const run = (call: Call, Type: typeof Derived): string => {
         const regExp = Object.assign(new Type(source, flags), { lastIndex: round % 3 });
-        return observe(() => counted(() => [use(call, regExp), regExp.lastIndex]).result);
+        return observe(call, () => counted(() => [use(call, regExp), regExp.lastIndex]).result);
       };
       const own = run(priced, round % 4 === 0 ? Derived : RegExp);
       const expected = run(native, Derived);
@@ -143,7 +143,9 @@ test("unusual arguments give V8's results and errors", () => {
     for (const first of values().keys())
       for (const second of values().keys()) {
         const run = (call: Call) =>
-          observe(() => String(counted(() => call(self(), name, values()[first], values()[second])).result));
+          observe(call, () =>
+            String(counted(() => call(self(), name, values()[first], values()[second])).result),
+          );
         expect(run(priced), `${name} ${first} ${second}`).toBe(run(native));
       }
 });
@@ -244,7 +246,7 @@ test.each([
 ])("/%s/%s works where V8 accepts it", (source, flags, text, offsets) => {
   expect(offsetsOf(source, flags, text)).toEqual(offsets);
   const run = (call: Call) =>
-    observe(() => counted(() => call(call(globalThis, "RegExp", source, flags), "exec", text)).result);
+    observe(call, () => counted(() => call(call(globalThis, "RegExp", source, flags), "exec", text)).result);
   expect(run(priced)).toBe(run(native));
 });
 

@@ -1,6 +1,9 @@
 import { hash } from "node:crypto";
+import { runInNewContext } from "node:vm";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
+import { packagedProgram } from "@destiny/testkit/packaged-program";
 import { relativeCost } from "@destiny/testkit/processor-time";
 import { randomPatterns } from "@destiny/testkit/random-patterns";
 import { expect, test } from "vitest";
@@ -31,14 +34,14 @@ const HELPERS = `const LONG = "-".repeat(1100);
   const atLoad = [/[^\\P{Lu}]/iv.test("a"), new RegExp("(?i:a)b").test("Ab"), "a\\u{1f600}".split(/\\B/u).length];`;
 
 /** Returns a function that evaluates an expression in a call. */
-function evaluatorAt(level: number): (code: string) => { value: unknown; units: number } {
-  const content = `${level < 9 ? HELPERS.replace(/const atLoad.*/, "") : HELPERS}
+function newEvaluator(): (code: string) => { value: unknown; units: number } {
+  const content = `${HELPERS}
     module.exports = require("destiny").defineService({ name: "s", rules: "0.7", initial: () => ({}), limits: { work: 30_000 },
       commands: { run: (_, code) => JSON.stringify([eval(code)]) } });`;
-  const program = new RealmProgram([{ path: "/app/service.cjs", content, exports: [], imports: {} }]);
-  const rules = { isStrict: false, allowsEnvironment: false, isCounted: true, markedMembers: true, level };
+  const program = new RealmProgram(packagedProgram(content));
+  const rules = { allowsEnvironment: false, isCounted: true };
   const service = new RealmService({ program, place: 0, rules });
-  service.state.setFeatureLevel?.(level);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   return (code) => {
     const work = { units: 0 };
     const reply = service.apply(encodeJson(["run", code]), { work, check() {} } as Invocation);
@@ -55,8 +58,9 @@ function unlessLimited<Result>(run: () => Result): Result | undefined {
   }
 }
 
-const atLevel8 = evaluatorAt(8);
-const atLevel9 = evaluatorAt(9);
+const inCall = newEvaluator();
+const inV8 = (code: string): unknown =>
+  JSON.parse(runInNewContext(`${HELPERS} JSON.stringify([eval(code)])`, { code }))[0];
 const callOf = (name: string, ...args: unknown[]): string => `${name}(...${JSON.stringify(args)})`;
 
 test.each<[source: string, flags: string, text: string, found: string | null]>([
@@ -89,12 +93,12 @@ test.each<[source: string, flags: string, text: string, found: string | null]>([
   ["\\b.\\B.", "iu", "-ſ\u212a", "ſ\u212a"],
   ["\\p{sc=Sidt}\\p{Letter}", "u", "\u{10940}\u{323b0}", "\u{10940}\u{323b0}"],
   ["^(\\p{Extended_Pictographic}|\\p{Emoji_Component})+$", "u", "👍🏽", "👍🏽"],
-  // Node 20 and 22 lack this syntax.
+  // The syntax of ECMAScript 2025.
   ["(?i:a)a", "", "AAa", "Aa"],
   ["\\p{Lu}|(?i:A|\\b)", "uy", "a", "a"],
   ["(?:(?<a>x)|(?<a>y))\\k<a>", "", "yxyy", "yy"],
 ])("/%s/%s on %j finds %j, in the matcher and in V8", (source, flags, text, found) => {
-  const [first, , second] = atLevel9(callOf("inBoth", source, flags, text)).value as unknown[];
+  const [first, , second] = inCall(callOf("inBoth", source, flags, text)).value as unknown[];
   expect([first, second]).toEqual([found, found]);
 });
 
@@ -108,13 +112,13 @@ test.each([
   ["(?<\\u{110000}>x)", "", "Invalid unicode escape"],
   ["\\p{sc=Seal}", "u", "Invalid property name"],
 ])("/%s/%s is invalid", (source, flags, reason) => {
-  const { value } = atLevel9(`try { ${callOf("RegExp", source, flags)} } catch (error) { String(error) }`);
+  const { value } = inCall(`try { ${callOf("RegExp", source, flags)} } catch (error) { String(error) }`);
   expect(value).toBe(`SyntaxError: Invalid regular expression: /${source}/${flags}: ${reason}`);
 });
 
 test("a pattern that V8 may not know has its source, also in its copies", () => {
   const source = "(?i:a)/[/]\\/\n\\\n";
-  const { value } = atLevel9(`const made = ${callOf("RegExp", source, "g")};
+  const { value } = inCall(`const made = ${callOf("RegExp", source, "g")};
     [String(made), new RegExp(made, "y").source, structuredClone(made).source, /x/.compile(made).source,
       "1A///\\n\\n2".split(made), [..."bA".matchAll("(?i:a)")].length, RegExp("(?!)destiny:0061").test("a")]`);
   const escaped = "(?i:a)\\/[/]\\/\\n\\n";
@@ -123,27 +127,27 @@ test("a pattern that V8 may not know has its source, also in its copies", () => 
 
 test("a source that V8 may not know is decoded once", () => {
   const code = 'for (;;) RegExp("(?i:" + "a".repeat(2_000) + ")").test("")';
-  const reachLimit = (loop: string) => () => expect(() => atLevel9(loop)).toThrow("exceeded its limit");
+  const reachLimit = (loop: string) => () => expect(() => inCall(loop)).toThrow("exceeded its limit");
   expect(relativeCost(reachLimit(code), reachLimit("for (;;);"))).toBeLessThan(50);
 });
 
 test("split gives any flags to the constructor of a subclass", () => {
   const code = `const constructor = { [Symbol.species]: function () { return /b/y; } };
     RegExp.prototype[Symbol.split].call({ constructor, flags: "other" }, "abc")`;
-  expect(atLevel9(code).value).toEqual(["a", "c"]);
+  expect(inCall(code).value).toEqual(["a", "c"]);
 });
 
 test("the standard also decides while a module loads", () => {
-  expect(atLevel9("atLoad").value).toEqual([true, true, 1]);
+  expect(inCall("atLoad").value).toEqual([true, true, 1]);
 });
 
 test("the last match is the service's own, and no call sees that of another", () => {
   const code = `/(a)/.exec("ab")[1] = "x"; "É".toLowerCase(); /^\\d{3}/m.test(LONG + "123"); [RegExp.$1, RegExp.$_]`;
-  expect(atLevel9(code).value).toEqual(["a", "ab"]);
-  expect(atLevel9("[RegExp.$1, RegExp.$_]").value).toEqual(["", ""]);
+  expect(inCall(code).value).toEqual(["a", "ab"]);
+  expect(inCall("[RegExp.$1, RegExp.$_]").value).toEqual(["", ""]);
 });
 
-test("random patterns have one result in both engines, and that of level 8 at no higher price where V8 is right", () => {
+test("random patterns have one result in both engines, and V8's where V8 is right", () => {
   const draw = randomPatterns(SEED);
   let compared = 0;
   for (let round = 0; round < ROUNDS; round += 1) {
@@ -151,21 +155,19 @@ test("random patterns have one result in both engines, and that of level 8 at no
     const short = [draw.text(12), draw.text(12)];
     const sparse = Array.from({ length: 3 }, () => "-".repeat(draw.random.below(40)) + draw.text(6)).join("");
     const code = callOf("observe", source, flags, [...short, "-".repeat(1_000), ...short, sparse]);
-    const earlier = unlessLimited(() => atLevel8(code));
-    if (earlier === undefined) continue;
-    const later = atLevel9(code);
+    const outcome = unlessLimited(() => inCall(code));
+    if (outcome === undefined) continue;
     const label = `/${source}/${flags}`;
-    const own = later.value as unknown[];
+    const own = outcome.value as unknown[];
     expect(own.slice(3, 5), label).toEqual(own.slice(0, 2));
     if (/i.*v/.test(flags) || (/[uv]/.test(flags) && /\\B|\(\?<?!/.test(source))) continue;
-    expect(own, label).toEqual(earlier.value);
-    expect(later.units, label).toBeLessThanOrEqual(earlier.units);
+    expect(own, label).toEqual(inV8(code));
     compared += 1;
   }
   expect(compared).toBeGreaterThan(ROUNDS / 2);
 });
 
-test("the tables of Unicode belong to feature level 9", () => {
+test("the tables of Unicode stay as they are, because they decide results", () => {
   expect(hash("sha1", JSON.stringify(TABLES))).toMatchInlineSnapshot(
     `"3d4f61639deb3b4b6063d7b6b8ce6773a4262628"`,
   );
@@ -206,35 +208,34 @@ NOTE.match(/\d+/g)
 new RegExp("^ab" + i, "i").test(NOTE)`.split("\n");
 const repeated = (code: string): string => `let last; for (let i = 0; i < 100; i += 1) last = ${code}; last`;
 
-test("everyday patterns have the counts of 0.8.0 at level 8, and lower ones at level 9", () => {
+test("everyday patterns have V8's results and the recorded counts", () => {
   const counts = EVERYDAY.map((code) => {
-    const earlier = atLevel8(repeated(code));
-    const later = atLevel9(repeated(code));
-    expect(later.value, code).toEqual(earlier.value);
-    expect(later.units, code).toBeLessThan(earlier.units);
-    return Math.round(earlier.units);
+    const { value, units } = inCall(repeated(code));
+    expect(value, code).toEqual(inV8(repeated(code)));
+    return Math.round(units);
   });
-  expect(counts.join(" ")).toBe("1373 3292 901 1089 17120 1006 678 619 12849 831 4448 21518 903 5589");
+  expect(counts.join(" ")).toMatchInlineSnapshot(
+    `"541 643 504 428 437 988 660 475 577 639 3630 16872 527 5559"`,
+  );
 });
 
 test.each(EVERYDAY.slice(0, 5))("%s costs less than a step for each character", (code) => {
-  const { units } = atLevel9(repeated(code));
-  expect(units - atLevel9(repeated("NOTE")).units).toBeLessThan(atLevel9("NOTE.length").value as number);
+  const { units } = inCall(repeated(code));
+  expect(units - inCall(repeated("NOTE")).units).toBeLessThan(inCall("NOTE.length").value as number);
 });
 
 test.each(['"-"', "() => 1"])(
   "a replacement by %s pays for a copy of the text only after a match",
   (replacer) => {
     const unitsFor = (end: string): number =>
-      atLevel9(`const text = LONG.repeat(10) + "${end}"; ${repeated(`text.replace(/</g, ${replacer})`)}`)
-        .units;
+      inCall(`const text = LONG.repeat(10) + "${end}"; ${repeated(`text.replace(/</g, ${replacer})`)}`).units;
     expect(unitsFor("<") - unitsFor(">")).toBeGreaterThan(8_000);
   },
 );
 
 test("a scan costs more in a text that slows it down", () => {
   const unitsFor = (part: string): number =>
-    atLevel9(`const text = "${part}".repeat(10_000); ${repeated("/urgent|asap/i.test(text)")}`).units;
+    inCall(`const text = "${part}".repeat(10_000); ${repeated("/urgent|asap/i.test(text)")}`).units;
   expect(unitsFor("eåpð")).toBeGreaterThan(4 * unitsFor("xyz-"));
 });
 
@@ -244,5 +245,5 @@ test.each([
   "for (const text = LONG.repeat(500); ; ) /\\w+@/.test(text)",
   "RegExp('[\\\\q{' + 'a'.repeat(2_000) + 'b}]', 'v').test('a'.repeat(50_000))",
 ])("the limit ends %s", (code) => {
-  expect(() => atLevel9(code)).toThrow("exceeded its limit");
+  expect(() => inCall(code)).toThrow("exceeded its limit");
 });

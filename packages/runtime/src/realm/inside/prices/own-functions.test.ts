@@ -16,11 +16,11 @@ Reflect.set(Reflect, FUNCTION_GUARD, guard);
 PLAIN_PROTOTYPES.add(Object.prototype);
 afterAll(() => {
   Reflect.set(Reflect, FUNCTION_GUARD, installed);
-  resetMeter(false, 0);
+  resetMeter(false);
 });
 
-function stepsOf(code: () => unknown, level = 9): number {
-  resetMeter(true, level);
+function stepsOf(code: () => unknown): number {
+  resetMeter(true);
   return runCall(callLimitsOf({}), undefined, () => {
     code();
     return meter.ownSteps;
@@ -35,7 +35,6 @@ test("a new method of a collection is charged by its result, and so is a functio
   OWN_GUARD.priceMembers?.("a collection", handle);
 
   expect(stepsOf(() => call(handle.take, 1_000))).toBe(12_220);
-  expect(stepsOf(() => call(handle.take, 1_000), 8)).toBe(0);
   expect(stepsOf(() => call(Object(call(handle.later)).listOf, 1_000))).toBe(24_220 + 12_220);
 });
 
