@@ -19,7 +19,6 @@ export type View = (typeof VIEWS)[number];
 
 const SERVICE = defineService({
   name: "notes",
-  rules: "0.7",
   roles: ["clerk", "manager"],
   collections: { authors: collection<string>() },
   commands: {
