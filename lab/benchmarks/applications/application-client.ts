@@ -1,11 +1,15 @@
-// With --against, a copy of this module runs with the other build's library. A service is imported only when it is used,
-// because an older library may not know its rules.
+// With --against, a copy of this module runs with the other build's library. The services name their rules for that library.
+
 import { randomBytes, randomInt } from "node:crypto";
 import { join } from "node:path";
 import { type Connection, connect } from "destiny";
 import type { BenchCluster } from "../cluster/bench-cluster.ts";
 import { sumOf } from "../cluster/statistics.ts";
+import { OrdersClient } from "../orders/orders-client.ts";
+import { populationOf } from "../orders/population.ts";
 import { type Application, type LoadName, NEW_TICKET, NOTE, type State, TEAMS } from "./loads.ts";
+import paymentsService from "./payments.ts";
+import ticketsService from "./tickets.ts";
 
 const ENTRIES_PER_COMMAND = 500;
 const FILLING_COMMANDS = 4;
@@ -49,7 +53,7 @@ export async function connectClient(
   options: { readonly coordinator?: number } = {},
 ): Promise<ApplicationClient> {
   const db = await connect(join(folder, "cluster/client.json"), { ...PATIENCE, ...options });
-  return { ...(await APPLICATIONS[state.application].use(db, state)), close: () => db.close() };
+  return { ...APPLICATIONS[state.application].use(db, state), close: () => db.close() };
 }
 
 function useStore(db: Connection, { accounts }: State): Uses {
@@ -61,8 +65,8 @@ function useStore(db: Connection, { accounts }: State): Uses {
   };
 }
 
-async function usePayments(db: Connection, { accounts, payments }: State): Promise<Uses> {
-  const bank = (await import("./payments.ts")).default(db);
+function usePayments(db: Connection, { accounts, payments }: State): Uses {
+  const bank = paymentsService(db);
   const earlier = () => ({ ...anyTransfer(accounts), at: Date.now() });
   const write = () => bank.move(anyTransfer(accounts));
   let paid = 0;
@@ -80,8 +84,8 @@ async function usePayments(db: Connection, { accounts, payments }: State): Promi
   };
 }
 
-async function useTickets(db: Connection, { accounts }: State): Promise<Uses> {
-  const desk = (await import("./tickets.ts")).default(db);
+function useTickets(db: Connection, { accounts }: State): Uses {
+  const desk = ticketsService(db);
   const write = () =>
     desk.assign({ key: `requête-${randomInt(accounts)}`, team: `équipe-${randomInt(TEAMS)}`, text: NOTE });
   return {
@@ -92,9 +96,7 @@ async function useTickets(db: Connection, { accounts }: State): Promise<Uses> {
   };
 }
 
-async function useOrders(db: Connection, { sizes }: State): Promise<Uses> {
-  const { OrdersClient } = await import("../orders/orders-client.ts");
-  const { populationOf } = await import("../orders/population.ts");
+function useOrders(db: Connection, { sizes }: State): Uses {
   const client = new OrdersClient(db, sizes);
   return {
     call: () => client.transact(),

@@ -25,7 +25,7 @@ test("a target has each decoder that the product exports", () => {
   const missing: string[] = [];
   for (const path of globSync("*/src/**/*.ts", {
     cwd: PACKAGES,
-    exclude: ["**/released/**", "**/*.test.ts"],
+    exclude: ["**/*.test.ts"],
   })) {
     const module = path.replace("/src", "").replace(/\.ts$/, "");
     const source = readFileSync(join(PACKAGES, path), "latin1");

@@ -6,7 +6,7 @@ import { cursorOf, numberOfCursor } from "@destiny/client/events/cursor";
 import { parseIdempotencyKey } from "@destiny/client/idempotency-key";
 import { findJsonLoss } from "@destiny/core/kernel/json-loss";
 import * as keys from "@destiny/core/service/collections/index-key";
-import { CURSORS } from "@destiny/core/service/collections/page-cursor";
+import * as pages from "@destiny/core/service/collections/page-cursor";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeUtf8, encodeUtf8, isUtf8, utf8Length } from "@destiny/core/wire/utf8";
 import { canonical, jsonIn, lenient, textual } from "../codecs.ts";
@@ -32,12 +32,12 @@ function findLoss(text: string): unknown {
 }
 
 function readPageCursor(cursor: string): unknown {
-  const row = CURSORS.rowInCursor(cursor);
+  const row = pages.rowInCursor(cursor);
   if (!keys.isRow(row, true)) return null;
   return keys.decodeIndexKey(row.slice(0, row.length - keys.keyInRow(row).length - 1));
 }
 
-const row = keys.rowOf(keys.encodeIndexKey(["a\0", -1.5, true, null], true), "key");
+const row = keys.rowOf(keys.encodeIndexKey(["a\0", -1.5, true, null]), "key");
 
 /** The parsers of this target. */
 export const PARSERS: Parsers = {
@@ -49,6 +49,6 @@ export const PARSERS: Parsers = {
     [BadCursorError],
     [cursorOf(CLUSTER, 7)],
   ),
-  "page's cursor": textual(readPageCursor, [], [CURSORS.cursorOf("byName", {}, row)]),
+  "page's cursor": textual(readPageCursor, [], [pages.cursorOf("byName", {}, row)]),
   "idempotency key": textual(parseIdempotencyKey, [], ["order-1", '"order 1"']),
 };

@@ -1,4 +1,5 @@
 // Which writes end a shared result, and which do not.
+
 import { Dependencies } from "@destiny/core/replica/reads/live/dependencies";
 import { collection } from "@destiny/core/service/collections/collection";
 import { CollectionChanges } from "@destiny/core/service/collections/collection-changes";
@@ -7,6 +8,7 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Transaction } from "@destiny/core/service/plain-state/transaction";
 import { CollectionMap } from "@destiny/core/service/storage/collection-map";
+import { OpenValues } from "@destiny/core/service/storage/open-values";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
 import type { Free } from "./plain-programs.ts";
@@ -139,7 +141,7 @@ test.each<[string, (changes: CollectionChanges) => unknown]>([
 ])("an accessor of collections that %s without a record notices a write", (_, accessor) => {
   const changes = new CollectionChanges(new CollectionMap());
   const isEndedBy = recorded((observer) => accessor(Object.assign(changes, { observer })));
-  expect(isEndedBy(() => changes.change(() => changes.set("#:a1", "1"), null))).toBe(true);
+  expect(isEndedBy(() => changes.change(() => changes.set("#:a1", "1"), new OpenValues(true)))).toBe(true);
 });
 
 test("a query that reads the replica's own data shows what a write does to that", () => {
