@@ -84,6 +84,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   claims: async () => (await import("@destiny/commands/evaluate/claims")).claimsCommand(),
   inspect: async () => (await import("./commands/inspect/inspect.ts")).inspectCommand(),
   compact: async () => (await import("./commands/run/compact.ts")).compactCommand(),
+  migrate: async () => (await import("./commands/run/migrate.ts")).migrateCommand(),
   "build-native": async () => (await import("./commands/run/build-native.ts")).buildNativeCommand(),
 };
 

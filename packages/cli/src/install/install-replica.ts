@@ -7,6 +7,7 @@ import { FILES } from "@destiny/node/configuration/replica-files";
 import { toJsonText } from "@destiny/node/files/secret-file";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
+import { refuseOlderData } from "@destiny/node/genesis/older-data";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { acceptGenesis } from "@destiny/operator/founding/accept";
 import { reviewGenesis } from "@destiny/operator/founding/review";
@@ -75,6 +76,8 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   const trusted = await (isNew ? epochsOfNew(folder, plan.genesis) : epochsOfInstalled(root, plan.genesis));
   const { epochs, isAccepted } = trusted;
   const current = epochs.newest;
+  // The installed replica may be running, so only its epoch can be checked.
+  refuseOlderData(folder, { epoch: current });
   const warnings = await reviewNamed(plan);
   await checkProgram(current, program, isAccepted);
   const chosen = await chooseCode(plan, current);

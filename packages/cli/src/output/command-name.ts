@@ -15,6 +15,7 @@ export const COMMAND_GROUPS = {
     "signer",
     "roll-back",
     "compact",
+    "migrate",
     "build-native",
   ],
   "Found a cluster without a dealer:": ["assemble", "accept"],

@@ -1,14 +1,18 @@
 // Decides whether data needs the bridge: the earlier release that still executes it (docs/new-release.md).
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import { versionLevelOf } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/interface/service";
-import { isSameService } from "@destiny/runtime/program/program";
+import { lineOf } from "@destiny/core/service/versions/versions";
+import { isInstance, isSameService, type Program } from "@destiny/runtime/program/program";
 import { type Genesis, parametersOf } from "./genesis.ts";
 
 /** The lowest format of a store that this version opens. */
 const OLDEST_STORE_FORMAT = 5;
+/** A version that names no rules has had earlier ones if it came into force below this feature level. */
+const DEFAULT_RULES_LEVEL = 10;
 
 /** A version of a service, with the `rules` that its definition names. */
 export interface VersionRules extends Partial<ServiceId> {
@@ -21,8 +25,8 @@ export interface ExecutedData {
   /** The version that runs in `epoch`. Without an epoch, it comes into force at the newest level. */
   readonly version?: VersionRules | undefined;
   readonly storeFormat?: number | undefined;
-  /** The collections that have entries or indexes by the hashes of their keys, or whose move has not ended. */
-  readonly hashedCollections?: readonly string[] | undefined;
+  /** A collection that has entries or indexes by the hashes of their keys, or whose move has not ended. */
+  readonly hashedCollection?: string | undefined;
 }
 
 /** Why data needs the bridge. */
@@ -37,10 +41,10 @@ export class OlderDataError extends ConfigurationError {
   readonly causes: readonly BridgeCause[];
 
   /** `path` is what the user can give to `destiny migrate --check`. */
-  constructor(path: string, causes: readonly BridgeCause[]) {
+  constructor(path: string | undefined, causes: readonly BridgeCause[]) {
     super(
-      `${path} must be migrated before this version of Destiny can run it: ${causes.map(({ text }) => text).join("; ")}. ` +
-        `To see the steps, run: destiny migrate --check ${path}`,
+      `${path ?? "the data"} must be migrated before this version of Destiny can run it: ` +
+        `${causes.map(({ text }) => text).join("; ")}. To see the steps, run destiny migrate --check ${path ?? "on it"}`,
     );
     this.causes = causes;
   }
@@ -60,9 +64,33 @@ export function causesForBridge(data: ExecutedData): BridgeCause[] {
 }
 
 /** Throws {@link OlderDataError} if the data at `path` needs the bridge. */
-export function refuseOlderData(path: string, data: ExecutedData): void {
+export function refuseOlderData(path: string | undefined, data: ExecutedData): void {
   const causes = causesForBridge(data);
   if (causes.length > 0) throw new OlderDataError(path, causes);
+}
+
+/** Why `versions` cannot come into force or convert data for the epoch `next`, with advice; null if they can. */
+export function flawOfNextRules(versions: readonly VersionRules[], next: Genesis): string | null {
+  const flaw = versions.map((version) => flawOfRules({ epoch: next, version })).find((each) => each !== null);
+  if (flaw === undefined) return null;
+  return `${flaw}: write rules: "0.7" into it. A version that comes into force after destiny upgrade has raised the level needs no such line`;
+}
+
+/** Whether an epoch runs a service of a user. An epoch that names no service is taken to run the store. */
+export function runsOwnService({ service }: Genesis): boolean {
+  return service !== undefined && !isSameService(service, KEY_VALUE);
+}
+
+/** The versions that a program can run, the oldest first. */
+export function rulesOfProgram(program: Program): VersionRules[] {
+  if (isInstance(program)) return [{ ...program.id, rules: program.rules }];
+  return lineOf(program).map(({ name, version, rules }) => ({ name, version, rules }));
+}
+
+/** The version that runs an epoch, among those of a program. Where the epoch names none, that is the oldest. */
+export function versionIn({ service }: Genesis, versions: readonly VersionRules[]): VersionRules | undefined {
+  if (service === undefined) return versions[0];
+  return versions.find(({ name, version }) => name === service.name && version === service.version);
 }
 
 function flawOfStore({ storeFormat = OLDEST_STORE_FORMAT }: ExecutedData): string | null {
@@ -89,10 +117,10 @@ function flawOfRules({ epoch, version }: ExecutedData): string | null {
   if (isSameService(id, KEY_VALUE)) return null;
   const subject = id === null ? "its service" : `version ${number} of the service "${name}"`;
   if (rules !== undefined) return `${subject} has the rules "${rules}"`;
-  const level = epoch === undefined ? NEWEST_FEATURE_LEVEL : parametersOf(epoch).featureLevel;
-  return level > 9 ? null : `${subject} names no rules, and so has earlier ones below feature level 10`;
+  if (epoch === undefined || versionLevelOf(parametersOf(epoch)) >= DEFAULT_RULES_LEVEL) return null;
+  return `${subject} names no rules, which means earlier rules for a version from before feature level ${DEFAULT_RULES_LEVEL}`;
 }
 
-function flawOfCollections({ hashedCollections: names = [] }: ExecutedData): string | null {
-  return names.length === 0 ? null : `it has collections that are not yet in key order (${names.join(", ")})`;
+function flawOfCollections({ hashedCollection: name }: ExecutedData): string | null {
+  return name === undefined ? null : `its collection ${JSON.stringify(name)} has not moved into key order`;
 }

@@ -15,6 +15,7 @@ import { readEpochs } from "../configuration/chain-files.ts";
 import { rememberedProgram } from "../configuration/service-memory.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { isDiskFailure } from "./disk-failure.ts";
+import { refuseOlderStart } from "./older-start.ts";
 import { editedReplicaProgram, replicaProgram } from "./replica-program.ts";
 import { ExitCode } from "./run-replica.ts";
 
@@ -65,9 +66,16 @@ async function runProgram(program: string): Promise<never> {
   return replicaProgram({ service: await loadService(program, selected) });
 }
 
+/** A program for older data may not even load, and the data's age is then the cause that the operator must know. */
+async function blameOlderData(error: unknown): Promise<never> {
+  const { config } = parseArgs({ options: OPTIONS, strict: false }).values;
+  if (typeof config === "string") await refuseOlderStart(resolve(config));
+  throw error;
+}
+
 try {
   const program = programToRun(process.argv.slice(2));
-  await (program === undefined ? replicaProgram() : runProgram(program));
+  await (program === undefined ? replicaProgram() : runProgram(program).catch(blameOlderData));
 } catch (error) {
   if (!(error instanceof ConfigurationError)) throw error;
   process.stderr.write(`destiny: ${error.message}\n`);

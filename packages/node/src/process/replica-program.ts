@@ -23,6 +23,7 @@ import { surviveHangups } from "@destiny/system/process/hangup";
 import { Countdown } from "@destiny/system/time/running-time";
 import { readEpochs } from "../configuration/chain-files.ts";
 import { checkAndRecordService } from "../configuration/service-memory.ts";
+import { rulesOfProgram } from "../genesis/older-data.ts";
 import { catchUp } from "../host/epochs/catch-up.ts";
 import {
   CONTINUES_STATE,
@@ -150,7 +151,11 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
         isDevelopment: argv.includes(`--${DEVELOPMENT}`),
       });
     },
-    { services: versionsOf(replicated).filter((id) => id !== null), catchUp },
+    {
+      services: versionsOf(replicated).filter((id) => id !== null),
+      rules: rulesOfProgram(replicated),
+      catchUp,
+    },
   );
   if (needsRestart()) restartWith([PORTABLE_POWERS_OPTION]);
   return endProcess(code);

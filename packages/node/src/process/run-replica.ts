@@ -20,12 +20,14 @@ import {
   loadReplicaConfiguration,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
+import { refuseOlderData, type VersionRules } from "../genesis/older-data.ts";
 import { StoppedWhileWaiting } from "../host/signer/external-signer.ts";
 import { throughRelay } from "../network/dial-relay.ts";
 import { type Log, type LogOptions, openLog } from "../observability/logger.ts";
 import { loadClusterProtocol } from "../protocols/cluster-protocol.ts";
 import { isDiskFailure, withDiskAdvice } from "./disk-failure.ts";
 import { readNewFolder, serveNewMachine } from "./new-machine.ts";
+import { refuseOlderStart } from "./older-start.ts";
 import { checkPlatform } from "./platform.ts";
 import type { Serving } from "./serve.ts";
 
@@ -89,6 +91,8 @@ const USAGE =
 export interface ProgramParts {
   /** The versions of the service that the program has. */
   readonly services?: readonly ServiceId[];
+  /** The rules of those versions, the oldest first. */
+  readonly rules?: readonly VersionRules[];
   /**
    * Called when the replica cannot start. Returns whether the folder now knows a later epoch, in which the
    * start is tried again.
@@ -110,6 +114,7 @@ export async function runReplica(
   const acceptsChangedResults = surroundings.args.includes(`--${ACCEPT_CHANGED_RESULTS}`);
   const run: StartFunction = async (configuration, own) => {
     const { protocol } = parseArgs({ args: [...surroundings.args], options: OPTIONS }).values;
+    refuseOlderData(configuration.directory, { epoch: configuration.genesis });
     await loadClusterProtocol(configuration, protocol);
     return start({ ...configuration, acceptsChangedResults }, own);
   };
@@ -148,6 +153,7 @@ async function startFolder(
   starting: StartParts,
 ): Promise<{ readonly replica: Serving; readonly member: number | null; readonly log: Log } | null> {
   const { run, logOf, catchUp, services = [] } = starting;
+  await refuseOlderStart(directory, starting.rules);
   completeSteps(directory);
   if (removalOf(directory) !== null) return null;
   const folder = readNewFolder(directory);

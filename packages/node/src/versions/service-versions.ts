@@ -28,10 +28,11 @@ import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { ApprovedCode } from "@destiny/runtime/upgrades/approval/approved-code";
 import { KeptVersions } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { EditedIndexes } from "@destiny/runtime/upgrades/edits/edited-indexes";
-import type { ServiceEdit } from "@destiny/runtime/upgrades/edits/service-edit";
+import { EDIT_REFUSED, type ServiceEdit } from "@destiny/runtime/upgrades/edits/service-edit";
 import { applyAccessRules, notKeyValueStoreError } from "../genesis/access-rules.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
+import { flawOfNextRules, refuseOlderData, rulesOfProgram } from "../genesis/older-data.ts";
 import { EpochPreparation } from "./epoch-preparation.ts";
 import { ProgramVersions } from "./program-versions.ts";
 import { preparedVersionError, TRIAL_FAILED } from "./version-errors.ts";
@@ -145,6 +146,7 @@ export class ServiceVersions {
     const place = this.#own.require(genesis, "the cluster runs");
     const line = this.#own.line.slice(place);
     const version = this.#versionFor(genesis, line);
+    refuseOlderData(this.#options.directory, { epoch: genesis, version: rulesOfProgram(version).at(-1) });
     const made = createPlaced(version, genesis, log, prepareStack);
     applyAccessRules(made, genesis);
     const convertible = new Convertible(
@@ -187,9 +189,15 @@ export class ServiceVersions {
   ): string | null {
     const edit = before && this.#editBetween(before, next);
     if (edit === undefined)
-      return this.#readinessOfProgram(next, before, scheduled) ?? this.#flawOfProcess(next);
+      return (
+        this.#flawOfRules(next) ??
+        this.#readinessOfProgram(next, before, scheduled) ??
+        this.#flawOfProcess(next)
+      );
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
+    const flaw = flawOfNextRules(edit.code.line, next);
+    if (flaw !== null) return EDIT_REFUSED + flaw;
     return edit.tryOn(running.convertible, scheduled, this.dataCheck);
   }
 
@@ -200,6 +208,13 @@ export class ServiceVersions {
 
   #editBetween(epoch: Genesis, next: Genesis): ServiceEdit | undefined {
     return this.isEdit(epoch, next) ? this.#options.edits?.between(epoch, next) : undefined;
+  }
+
+  /** A version that the upgrade skips also converts data. */
+  #flawOfRules(next: Genesis): string | null {
+    const place = this.#own.indexOf(next);
+    const first = this.#runningEpoch === null ? place : this.#own.indexOf(this.#runningEpoch.genesis) + 1;
+    return flawOfNextRules(this.#own.line.slice(first, place + 1), next);
   }
 
   #readinessOfProgram(
@@ -285,6 +300,9 @@ export class ServiceVersions {
     const place = this.#own.require(next, "the cluster changes to");
     if (place < from) throw new ConfigurationError(this.#own.downgradeReason(place, from));
     this.#approved?.check(next, open.genesis);
+    const flaw = flawOfNextRules(this.#own.line.slice(from + 1, place + 1), next);
+    if (flaw !== null)
+      throw new ConfigurationError(`the cluster changes to a version that needs the bridge: ${flaw}`);
     return this.#own.line.slice(from, place + 1);
   }
 

@@ -62,6 +62,7 @@ export class Bridge {
     args: readonly string[],
     outputs: readonly [IOType | number, IOType | number],
     signal?: AbortSignal,
+    cwd?: string,
   ): ChildProcess {
     signal?.throwIfAborted();
     // These variables would name another cluster than the arguments do.
@@ -72,6 +73,7 @@ export class Bridge {
       }),
       stdio: ["pipe", ...outputs],
       detached: true,
+      cwd,
     });
     const stop = (): void => void child.kill("SIGTERM");
     signal?.addEventListener("abort", stop);

@@ -4,6 +4,7 @@ import { setTimeout } from "node:timers/promises";
 import type { ObjectName } from "@destiny/client/attachments/object";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { savedTree } from "@destiny/core/replica/checkpoints/forms/tree-form";
+import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { AttachmentFiles } from "@destiny/node/store/attachments/attachment-files";
 import { dataPath, METADATA_KEYS, nodesPath } from "@destiny/node/store/file/layout";
 import type { StoredAccount } from "@destiny/node/store/file/unit";
@@ -26,6 +27,8 @@ type ReadTree = (sink: NodeSink, pace: () => Promise<void>, attachments?: Attach
 /** The first state of a cluster. */
 export interface TreeSource {
   readonly read: ReadTree;
+  /** May throw to refuse the state, once its nodes are stored. */
+  readonly check?: (nodes: NodeStore, rootId: number) => void;
 }
 
 /**
@@ -88,6 +91,7 @@ export async function writeFirstStore(
       ...savedTree(none, last, { end: last + 1, dropped: [] }),
     });
     await until(() => store.loadCheckpoint() !== undefined);
+    source.check?.(store.nodes, last);
     return names;
   } finally {
     await store.close();

@@ -3,14 +3,17 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { type Parameters, versionLevelOf } from "@destiny/core/parameters";
+import { hashedCollectionIn } from "@destiny/core/replica/checkpoints/hashed-state";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
 import { configuredLimits } from "@destiny/core/replica/state/retention/retention";
 import type { Organisation } from "@destiny/core/replica/state/users/organisations";
 import { toHex } from "@destiny/core/wire/hex";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { mergeNames } from "@destiny/node/genesis/client-names";
 import { clusterOf, type Genesis, type GenesisAccessRule, parametersOf } from "@destiny/node/genesis/genesis";
 import { auditorsWithoutServer, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
 import { keysIn, keysOfKind } from "@destiny/node/genesis/key-list";
+import { OlderDataError, refuseOlderData, runsOwnService } from "@destiny/node/genesis/older-data";
 import { KINDS_IN_QUOTA, quotaOf } from "@destiny/node/genesis/quota";
 import { ExportError } from "@destiny/node/host/export/format";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
@@ -111,6 +114,10 @@ export async function openExport(options: Omit<RestoreOptions, "plan" | "log">):
     from: { ...from, issuers, later: await laterEpochsOf(from, cluster, options.clusterFolder) },
     at: { ...at, restoredAt: timeOfRestore(options.restoredAt) },
     source: {
+      check(nodes, rootId) {
+        if (runsOwnService(from.genesis))
+          refuseOlderData(file, { hashedCollection: hashedCollectionIn(nodes, rootId, digestOf) });
+      },
       read: (sink, pace, attachmentSink) =>
         readExportFile(file, { onHead, onIssuers, sink, attachmentSink, pace, onProgress, signal }),
     },
@@ -167,7 +174,13 @@ async function serviceFor(
       `the export names no service, which usually means the key-value store: ${program} must be what its cluster ran`,
     );
   const { openService } = await import("./open-service.ts");
-  return (await openService(old, { program, executesCommands: false, log })).service.id;
+  // A restore begins an epoch of its own, so the level of the export is no reason for the bridge.
+  const parameters = { ...old.parameters, ...inheritedParameters(old, false), storageLevel: undefined };
+  try {
+    return (await openService({ ...old, parameters }, { program, executesCommands: false, log })).service.id;
+  } catch (error) {
+    throw error instanceof OlderDataError ? new OlderDataError(file, error.causes) : error;
+  }
 }
 
 function carriedAdvice(old: Genesis, from: string | undefined): string {

@@ -21,7 +21,7 @@ import { SavedState } from "./saved-state.ts";
 const FETCHED_EXPORT = "fetched.export";
 
 /** A follower's folder with the genesis, the handovers and the versions, which `destiny versions` can read. */
-const FOLLOWED_FOLDER = "followed";
+export const FOLLOWED_FOLDER = "followed";
 
 export interface MirrorOptions
   extends FeedOptions,

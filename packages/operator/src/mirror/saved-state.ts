@@ -1,14 +1,35 @@
+import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { linkFromScratch } from "@destiny/node/store/peek";
 import { open, type RootDatabase } from "lmdb";
 import { ReplayNodes } from "../history/replay-nodes.ts";
 import type { SavedStart } from "../history/replay-observer.ts";
 
+const FILE_NAME = "state.mdb";
 /** No node has this id. */
 const CHECKPOINT_KEY = 0;
 
 /** A state whose nodes have ids below `end`. */
 export interface Checkpoint extends SavedStart {
   readonly end: number;
+}
+
+/** The epoch of the state that a mirror has saved in `dir`; 0 without a state. Changes no byte there. */
+export async function peekAtSavedEpoch(dir: string): Promise<number> {
+  if (!existsSync(join(dir, FILE_NAME))) return 0;
+  using scratch = linkFromScratch(join(dir, FILE_NAME));
+  const path = join(scratch.path, FILE_NAME);
+  const database = open<Uint8Array, number>({ path, encoding: "binary", readOnly: true });
+  try {
+    return checkpointIn(database)?.epoch ?? 0;
+  } finally {
+    await database.close();
+  }
+}
+
+function checkpointIn(database: RootDatabase<Uint8Array, number>): Checkpoint | undefined {
+  const stored = database.getBinary(CHECKPOINT_KEY);
+  return stored && (JSON.parse(Buffer.from(stored).toString()) as Checkpoint);
 }
 
 /** The nodes of a replay's state in a file, which always holds the whole state of the last saved checkpoint. */
@@ -24,12 +45,11 @@ export class SavedState extends ReplayNodes {
   constructor(dir: string, keeps: (saved: Checkpoint) => boolean, memoryBytesMax?: number) {
     super(memoryBytesMax);
     const database = open<Uint8Array, number>({
-      path: join(dir, "state.mdb"),
+      path: join(dir, FILE_NAME),
       encoding: "binary",
       overlappingSync: false,
     });
-    const stored = database.getBinary(CHECKPOINT_KEY);
-    const saved = stored && (JSON.parse(Buffer.from(stored).toString()) as Checkpoint);
+    const saved = checkpointIn(database);
     this.#database = database;
     this.checkpoint = saved && keeps(saved) ? saved : null;
     this.end = this.checkpoint?.end ?? 1;

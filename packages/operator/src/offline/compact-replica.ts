@@ -3,6 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { refuseOlderFolder } from "@destiny/node/configuration/older-folder";
 import type { ReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
 import { type Compaction, compactStore } from "@destiny/node/store/compaction";
@@ -10,6 +11,7 @@ import { hasSignerRun, recallMark } from "./stopped-signer.ts";
 
 /** Compacts the store of a stopped replica. */
 export async function compactReplica(configuration: ReplicaConfiguration): Promise<Compaction> {
+  await refuseOlderFolder(configuration.directory);
   // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
   // watermark.
   await loadClusterProtocol(configuration);

@@ -2,6 +2,7 @@ import { existsSync, rmSync } from "node:fs";
 import { STATE_KINDS } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
+import { refuseOlderFolder } from "@destiny/node/configuration/older-folder";
 import type { ReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { disagreementPath } from "@destiny/node/configuration/replica-files";
 import { anchorIn } from "@destiny/node/host/export/stored-state";
@@ -29,6 +30,7 @@ export async function rollBack(
   configuration: ReplicaConfiguration,
   { keepResults = false }: { readonly keepResults?: boolean } = {},
 ): Promise<RolledBack> {
+  await refuseOlderFolder(configuration.directory);
   // Load a user's protocol first: it declares kinds of messages that the store must keep below the low
   // watermark.
   await loadClusterProtocol(configuration);

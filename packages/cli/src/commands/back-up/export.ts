@@ -6,6 +6,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { refuseOlderFolder } from "@destiny/node/configuration/older-folder";
 import { FILES, loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { readServiceMemory, rememberedProgram } from "@destiny/node/configuration/service-memory";
 import { loadClusterProtocol } from "@destiny/node/protocols/cluster-protocol";
@@ -215,8 +216,9 @@ function keyBeside(description: string): string {
   );
 }
 
-function fromReplica(folder: string, { out, program, certified }: ExportOptions): Promise<ExportFacts> {
+async function fromReplica(folder: string, { out, program, certified }: ExportOptions): Promise<ExportFacts> {
   const configuration = loadReplicaConfiguration(folder);
+  await refuseOlderFolder(configuration.directory);
   const memory = readServiceMemory(configuration.directory);
   return withProgress("exporting", async (told) => {
     const source = {

@@ -12,6 +12,7 @@ import { initCluster } from "@destiny/operator/init/init-cluster";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import type { Placement } from "@destiny/operator/local/placement";
 import { describeExit, type Exit, type ReplicaProcess } from "@destiny/operator/local/replica-process";
+import { refuseOlderCluster } from "@destiny/operator/migrate/refuse-cluster";
 import { checkNoOpenEdit, editsFileOf } from "@destiny/runtime/upgrades/edits/edits-file";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
@@ -185,7 +186,10 @@ function restartAfterLoop(directory: string, options: UpOptions): string | undef
 
 /** Makes a new cluster, or checks the options against the existing one. */
 export async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
-  if (isThere(join(directory, CLUSTER_FILES.genesis))) return checkExisting(directory, options);
+  if (isThere(join(directory, CLUSTER_FILES.genesis))) {
+    await refuseOlderCluster(directory, options.program);
+    return checkExisting(directory, options);
+  }
   const { protocol = PROTOCOL, slow = 0, http, program, origin: origins, relayOnly } = options;
   if (options.watch && program === undefined) throw noProgramError();
   const usual = findProtocol(protocol)?.faults(REPLICAS).kind === "byzantine" ? BYZANTINE_REPLICAS : REPLICAS;

@@ -1,0 +1,110 @@
+import { existsSync } from "node:fs";
+import { basename, join } from "node:path";
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import type { ServiceId } from "@destiny/core/service/interface/service";
+import { builtPathOf, writeBuilt } from "@destiny/runtime/program/version-file/built-versions";
+import { isVersionFile, readVersion } from "@destiny/runtime/program/version-file/version-file";
+import { readText } from "@destiny/system/files/read-text";
+import type { Bridge } from "../bridge/bridge.ts";
+import { readProgramFacts } from "./program-facts.ts";
+
+const VERSION_MEBIBYTES_MAX = 500;
+
+/** The version with which a service leaves its earlier rules. */
+export interface NextProgram {
+  readonly service: ServiceId;
+  /** A version file, or the module of a service that cannot be built. */
+  readonly file: string;
+}
+
+/** What {@link prepareNext} works with. */
+export interface NextSources {
+  /** The program that the cluster runs, and the version that is in force. */
+  readonly program: string;
+  readonly running: ServiceId | undefined;
+  readonly next: string;
+  /** A temporary folder, which gets the built files. */
+  readonly scratch: string;
+  readonly log: (line: string) => void;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Builds the next version with the bridge, and checks it with this version of Destiny. The folder `versions` beside
+ * its module gets the file of the running version. Throws {@link ConfigurationError}.
+ */
+export async function prepareNext(bridge: Bridge, sources: NextSources): Promise<NextProgram> {
+  const { next, running } = sources;
+  if (!existsSync(next))
+    throw new ConfigurationError(`${next} does not exist: give --next the next version's module`);
+  if (!isVersionFile(next)) await keepRunningVersion(bridge, sources);
+  const file = (await build(bridge, next, "next.json", sources)) ?? next;
+  const { versions, repeatedConversion } = await readProgramFacts(file).catch((error: Error) => {
+    throw new ConfigurationError(`this version of Destiny cannot load ${next}: ${error.message}`);
+  });
+  if (repeatedConversion !== undefined) throw new ConfigurationError(`in ${next}, ${repeatedConversion}`);
+
+  const { name, version, rules } = present(versions.at(-1), "a program has a version");
+  const at = versions.findIndex((each) => each.name === running?.name && each.version === running?.version);
+  if (name === undefined || version === undefined || rules !== "0.7")
+    throw new ConfigurationError(
+      `${next} lacks rules: "0.7", which the bridge needs: write that line into its definition`,
+    );
+  if (versions.length === 1 || (running !== undefined && at < 0))
+    throw new ConfigurationError(
+      `${next} has version ${version} of "${name}", which does not follow the running version${running ? ` ${running.version}` : ""}: ` +
+        "raise version to the next whole number, or name the running version as previous",
+    );
+  return { service: { name, version }, file };
+}
+
+/** Moves a built next version into a cluster's folder, so that the replicas need no sources. Returns what they run. */
+export function installNext({ service, file }: NextProgram, directory: string): NextProgram {
+  if (!isVersionFile(file)) return { service, file };
+  const installed = join(
+    directory,
+    "versions",
+    `${encodeURIComponent(`${service.name}-${service.version}`)}.json`,
+  );
+  writeBuilt(installed, textOf(file));
+  return { service, file: installed };
+}
+
+/** A version that is edited in place is built on the file of the version before it. */
+async function keepRunningVersion(bridge: Bridge, sources: NextSources): Promise<void> {
+  const { program, next, log } = sources;
+  const built = await build(bridge, program, "running.json", sources);
+  if (built === undefined) return;
+  const { service, digest } = readVersion(built);
+  const path = builtPathOf(next, service);
+  if (!existsSync(path)) {
+    writeBuilt(path, textOf(built));
+    log(`wrote ${path}: commit it, because later versions are built on it`);
+  } else if (readVersion(path).digest !== digest) {
+    throw new ConfigurationError(
+      `${path} has other code than ${program}: give --program the one that the cluster runs, and delete that file if it is not the one`,
+    );
+  }
+}
+
+/** The version file of a program. Undefined if it has none, for example because it needs a native addon. */
+async function build(
+  bridge: Bridge,
+  program: string,
+  name: string,
+  { scratch, signal, log }: NextSources,
+): Promise<string | undefined> {
+  if (isVersionFile(program)) return program;
+  const file = join(scratch, name);
+  const { status, stderr } = await bridge.run(["build", program, "--out", file], signal);
+  if (status === 0) return file;
+  log(
+    `${basename(program)} is not built, and runs from its sources: ${stderr.trim().replace(/^destiny: /, "")}`,
+  );
+  return undefined;
+}
+
+function textOf(file: string): string {
+  return readText(file, "build it again", VERSION_MEBIBYTES_MAX);
+}
