@@ -1,7 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
-import { isPreparedAt } from "@destiny/core/service/interface/service-rules";
 import { decodeDescription } from "@destiny/node/genesis/description";
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { requestStack } from "@destiny/runtime/execution/stack-check";
 import { isInstance, isSameService } from "@destiny/runtime/program/program";
@@ -37,7 +36,7 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
       if (options.showsEntries) programs.refuseOtherCode(epochs, options.log);
     },
     async prepareChange({ description }) {
-      if (!(running && isPreparedAt(parametersOf(running).featureLevel))) return true;
+      if (running === undefined) return true;
       const pending = decodeDescription(description);
       if (keptNameOf(running) === keptNameOf(pending) || programs.doubtOf(pending) === null) return true;
       await options.fetchPrepared?.(pending);

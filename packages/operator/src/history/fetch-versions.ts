@@ -1,7 +1,6 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { isPreparedAt } from "@destiny/core/service/interface/service-rules";
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import {
   keptFile,
   keptNameOf,
@@ -52,7 +51,7 @@ export class FollowedVersions {
   /** Fetches the code of changes that have prepared the data, and are still pending or were cancelled. */
   async updatePrepared(epochs: readonly Genesis[], signal: AbortSignal): Promise<void> {
     const last = epochs.at(-1);
-    if (!(last && keptNameOf(last) !== null && isPreparedAt(parametersOf(last).featureLevel))) return;
+    if (last === undefined || keptNameOf(last) === null) return;
     const itemsOf = (text: string): string[] => decodePrepared(text).map((code) => encodePrepared([code]));
     const agreed = await fetchAgreed(this.#reader, PREPARED_NAME, itemsOf, signal);
     for (const code of agreed.flatMap(decodePrepared)) await this.fetchPrepared(code, signal);
