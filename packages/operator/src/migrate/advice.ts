@@ -45,7 +45,7 @@ function adviceForReplicas(findings: Findings, path: string): Advice {
     };
   }
   const bridges = bridgesOf(findings);
-  const next = has(causes, "rules") ? " --program OLD --next NEXT" : "";
+  const next = nextOptionOf(findings) && ` --program OLD${nextOptionOf(findings)}`;
   return {
     steps: [
       ...bridges.flatMap((bridge) => stepsWith(bridge, findings)),
@@ -64,7 +64,7 @@ function stepsWith(bridge: BridgeRelease, { epochs, causes, unknownRules }: Find
     ({ purpose, args }) => `Run destiny ${args.join(" ")}, to ${purpose}.`,
   );
   return [
-    `Install the bridge, ${packedNameOf(bridge)}, one replica at a time, with the present program. Finish or cancel a pending change.`,
+    `Install the bridge, ${packedNameOf(bridge)}, one replica at a time, with the present program. Finish or cancel a pending change. The commands up to the last step are those of the bridge.`,
     ...changes,
     ...(has(causes, "rules") ? [NEXT_VERSION_STEP] : []),
     ...(unknownRules === undefined ? [] : [`Only if the service lacks rules: "0.7": ${NEXT_VERSION_STEP}`]),
@@ -89,7 +89,7 @@ function adviceForExport(findings: Findings, path: string): Advice {
   return {
     steps: [
       ...(has(causes, "rules") ? [write] : []),
-      `Make a migrated cluster of the export: destiny migrate --from ${path} --out NEW ${optionsOf(bridgesOf(findings))} --program OLD${has(causes, "rules") ? " --next NEXT" : ""}`,
+      `Make a migrated cluster of the export: destiny migrate --from ${path} --out NEW ${optionsOf(bridgesOf(findings))} --program OLD${nextOptionOf(findings)}`,
     ],
     remarks: ["For other machines or another protocol, export that cluster, and restore its export."],
   };
@@ -106,6 +106,11 @@ function adviceForHistory(findings: Findings): Advice {
     ? `Migrate the cluster, and then start destiny mirror once with ${options}, which executes the older epochs.`
     : `To execute the older epochs, give ${options} to destiny audit and destiny calls.`;
   return { steps: [step], remarks };
+}
+
+function nextOptionOf({ causes, unknownRules }: Findings): string {
+  if (has(causes, "rules")) return " --next NEXT";
+  return unknownRules === undefined ? "" : " [--next NEXT]";
 }
 
 function levelOf({ epochs }: Findings): number {

@@ -5,6 +5,7 @@ import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readEpochs } from "@destiny/node/configuration/chain-files";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { isSameService } from "@destiny/runtime/program/program";
 import type { Bridge } from "../bridge/bridge.ts";
@@ -14,7 +15,7 @@ import { BridgeCluster } from "./bridge-cluster.ts";
 import { memberFolders } from "./members.ts";
 import type { NextProgram } from "./next-program.ts";
 import { type MigrationRecord, writeRecord } from "./record.ts";
-import { openChanges } from "./steps.ts";
+import { type BridgeChange, openChanges } from "./steps.ts";
 
 /** How the copy of a cluster passes one bridge. */
 export interface CrossingOptions {
@@ -76,7 +77,7 @@ export class Crossing {
     });
   }
 
-  #changesOf(epochs: Parameters<typeof openChanges>[0]): ReturnType<typeof openChanges> {
+  #changesOf(epochs: readonly Genesis[]): BridgeChange[] {
     return openChanges(epochs, this.#bridge.release, this.#options.program ?? "");
   }
 
@@ -159,8 +160,14 @@ export class Crossing {
     const submitter = clientKey === undefined ? [] : ["--client-key", clientKey];
     const outputs = [output === "quiet" ? "ignore" : "pipe", "pipe"] as const;
     const child = this.#bridge.start([...args, "--dir", directory, ...submitter], outputs, signal, directory);
-    for (const input of [child.stdout, child.stderr].filter((each): each is Readable => each !== null))
-      createInterface({ input }).on("line", (line) => line !== "" && log(`  ${line}`));
+    if (child.stdout !== null)
+      createInterface({ input: child.stdout }).on("line", (line) => log(`  ${line}`));
+    // After an empty line, a raise offers separate steps, which can delete data and which a migration replaces.
+    let isOffer = false;
+    createInterface({ input: child.stderr as Readable }).on("line", (line) => {
+      isOffer ||= line === "";
+      if (!isOffer) log(`  ${line}`);
+    });
     const [status] = await once(child, "close");
     signal.throwIfAborted();
     return status === 0;

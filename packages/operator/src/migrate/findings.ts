@@ -31,7 +31,7 @@ import { ClusterMachines } from "../local/cluster-machines.ts";
 import { fetchStatus } from "../local/fetch-status.ts";
 import { FOLLOWED_FOLDER } from "../mirror/mirror-cluster.ts";
 import { peekAtSavedEpoch } from "../mirror/saved-state.ts";
-import { memberFolders, programOfReplicas } from "./members.ts";
+import { keptProgramOf, memberFolders, programOfReplicas } from "./members.ts";
 import { readProgramFacts } from "./program-facts.ts";
 import { showsEarlierRules } from "./steps.ts";
 
@@ -81,7 +81,9 @@ async function examineReplicas(
   given: string | undefined,
 ): Promise<Findings> {
   const epoch = present(epochs.at(-1), "the genesis");
-  const program = given ?? programOfReplicas(folders);
+  const remembered = programOfReplicas(folders);
+  const isGone = remembered === undefined || !existsSync(remembered);
+  const program = given ?? (isGone ? keptProgramOf(folders, epoch) : undefined) ?? remembered;
   const hasService = runsOwnService(epoch) || (epoch.service === undefined && program !== undefined);
   const rules = hasService ? await rulesOf(epochs, program) : { causes: [] };
   const stored: ExecutedData[] = [];
@@ -141,7 +143,7 @@ async function examineHistory(
     ? await rulesOf(epochs.slice(0, first + 1), program)
     : { causes: [] };
   const causes = [...epochs.slice(first).flatMap((epoch) => causesForBridge({ epoch })), ...rules.causes];
-  return { kind, epochs, ...rules, causes: firstOfEachKind(causes) };
+  return causes.length === 0 ? { kind, epochs, ...rules } : { kind, epochs, causes: firstOfEachKind(causes) };
 }
 
 /** The rules of the version that runs in the last of `epochs`. No code runs that the data itself carries. */

@@ -1,11 +1,25 @@
 // The replicas in a cluster's folder, and the program that they run.
 import { existsSync } from "node:fs";
 import { rememberedProgram } from "@destiny/node/configuration/service-memory";
+import { join } from "node:path";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { keptFile, keptNameOf } from "@destiny/runtime/upgrades/approval/kept-versions";
+import { readCodeFile } from "@destiny/system/files/code-file";
 import type { ClusterMachines } from "../local/cluster-machines.ts";
 
 /** The folders of the newest epoch's members, as far as the cluster's folder has them. */
 export function memberFolders(machines: ClusterMachines): string[] {
   return machines.current().replicas.flatMap((replica) => machines.folderOf(replica) ?? []);
+}
+
+/** The version file that one of these replicas has kept of an epoch's program. Throws `ConfigurationError`. */
+export function keptProgramOf(folders: readonly string[], epoch: Genesis): string | undefined {
+  const name = keptNameOf(epoch);
+  const path =
+    name === null ? undefined : folders.map((folder) => join(folder, keptFile(name))).find(existsSync);
+  // Root must not run what another user has put there.
+  if (path !== undefined) readCodeFile(path);
+  return path;
 }
 
 /** The program that one of these replicas remembers, also if its file is gone; undefined for the store. */

@@ -14,7 +14,6 @@ const PRESENT_RULES_LEVEL = 7;
 
 /** A change of the cluster that leaves its service's version as it is. */
 export interface BridgeChange {
-  readonly kind: "raise" | "digest" | "storage";
   /** What the change does, in the imperative. */
   readonly purpose: string;
   /** The bridge's command, without the options that name the cluster and the keys. */
@@ -33,18 +32,17 @@ export function openChanges(
   const changes: BridgeChange[] = [];
   if (causes.includes("level")) {
     const args = ["upgrade", "--features", `${level}`];
-    changes.push({ kind: "raise", purpose: `raise the feature level to ${level}`, args });
+    changes.push({ purpose: `raise the feature level to ${level}`, args });
   }
   if (hasSourceDigest(epochs)) {
     const args = ["upgrade", "--program", program];
-    changes.push({ kind: "digest", purpose: "bind the running program with its packages", args });
+    changes.push({ purpose: "bind the running program with its packages", args });
   }
   if (causes.includes("storage") || parameters.featureLevel < STORAGE_ACCOUNT_LEVEL) {
     // Until this change, no quota lowers the retention.
     const { events } = configuredLimits({ ...parameters, quotaBytes: undefined });
     const args = ["quota", "--events", events % 2 ** 20 === 0 ? `${events / 2 ** 20}MiB` : `${events}B`];
     changes.push({
-      kind: "storage",
       purpose: "end the earlier limits of storage, and keep all events",
       args,
     });

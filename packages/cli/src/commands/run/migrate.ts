@@ -115,16 +115,12 @@ async function check(path: string, { program, json }: MigrateOptions): Promise<v
     });
 
   const service = runsOwnService(epoch) ? ` with ${describeService(epoch.service ?? null)}` : "";
-  const paragraphs = [
-    [
-      `${path} is ${kind === "export" ? "an" : "a"} ${kind} of feature level ${featureLevel}${service}.`,
-      ...verdictOf(findings, isReady),
-    ],
-    steps.map((step, at) => `${at + 1}. ${step}`),
-    remarks,
-  ];
-  const texts = paragraphs.map((lines) => lines.map(printable).join("\n"));
-  printLine(texts.filter((text) => text !== "").join("\n\n"));
+  const subject = `${path} is ${kind === "export" ? "an" : "a"} ${kind} of feature level ${featureLevel}${service}.`;
+  printLine([subject, ...verdictOf(findings, isReady)].map(printable).join("\n"));
+  // `printLine` would turn the bridge's commands into those of this version.
+  const list = steps.map((step, at) => `${at + 1}. ${printable(step)}\n`).join("");
+  if (list !== "") invocation().stdout.write(`\n${list}`);
+  for (const remark of remarks) printLine(`\n${printable(remark)}`);
 }
 
 function verdictOf({ causes, unknownRules }: Findings, isReady: boolean): string[] {
