@@ -190,7 +190,6 @@ export const operatorFolderMayImport = inOrder([
 
 /** The only files that may import a folder `released`. One entry for a whole package would join its layers in a circle. */
 export const releasedSeams = {
-  client: ["session/requests/request-signer", "session/sending/submissions"],
   node: ["process/facts/ask-facts", "store/open-log"],
   cli: ["install/choose-code"],
   testkit: ["state/model-state"],

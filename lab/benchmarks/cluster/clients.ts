@@ -3,11 +3,13 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { Agent, type IncomingMessage, request } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
-import { seedFor } from "@destiny/client/calls/nearest";
 import { openClient } from "@destiny/client/calls/open-client";
 import { LinkPool } from "@destiny/client/links/link-pool";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import { Workload } from "@destiny/commands/load/workload";
+import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
+import { toDigest } from "@destiny/core/wire/reader";
+import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { BenchCluster } from "./bench-cluster.ts";
 
 export const VALUE_BYTES = 512;
@@ -120,4 +122,13 @@ export async function timeArrivals(
   });
   const [times] = await Promise.all([Promise.all(calls), sleep(1_000 * seconds)]);
   return times;
+}
+
+/** Draws random seeds until the key's default coordinator is this replica. */
+function seedFor(coordinator: number, n: number): Uint8Array {
+  const { publicKeyFromSeed } = openEd25519();
+  for (;;) {
+    const seed = Uint8Array.from(randomBytes(32));
+    if (defaultCoordinatorOf(toDigest(publicKeyFromSeed(seed)), n) === coordinator) return seed;
+  }
 }

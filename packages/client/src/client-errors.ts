@@ -1,4 +1,5 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 
@@ -77,6 +78,16 @@ export class ConnectError extends Error {
 export class UnlistedError extends ConnectError {
   constructor() {
     super(describeRefusal(RefusalCode.NotAdmitted));
+  }
+}
+
+/** f + 1 replicas serve an epoch whose feature level is too low for this library. No request has executed there. */
+export class OldClusterError extends ConnectError {
+  constructor() {
+    super(
+      `the cluster's feature level is below ${OLDEST_FEATURE_LEVEL}, the oldest that this library can call: its administrators ` +
+        "must raise the level (destiny migrate --check lists the steps). Until then, use the library of version 0.9",
+    );
   }
 }
 

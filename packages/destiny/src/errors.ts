@@ -6,6 +6,7 @@ import {
   ConnectError,
   CursorTooOldError,
   DeadlineError,
+  OldClusterError,
   OtherServiceError,
   OverloadedError,
   ReadRefusedError,
@@ -311,8 +312,9 @@ const SEALED_CODES = {
 } as const;
 
 const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] = [
+  [OldClusterError, ["UNSUPPORTED", ""]],
   [ConnectError, ["UNREACHABLE", ". Is the cluster running, and is its client.json up to date?"]],
-  [SupersededError, ["KEY_IN_USE", ". Give every process a key of its own", true]],
+  [SupersededError, ["KEY_IN_USE", "", true]],
   [OverloadedError, ["OVERLOADED", ": await some calls before you make more"]],
   [ClosedError, ["CLOSED", "", true]],
   [

@@ -218,8 +218,8 @@ export class SessionClient {
     const pair = { publicKey: fromDigest(key), sign: trust.clientSigner(key) };
     if (random === undefined) return new RequestSigner(trust.preamble, pair, new Timestamps(clock));
     const randomBytes = (length: number): Uint8Array => Uint8Array.from({ length }, () => random.below(256));
-    const parts = { cluster: trust.preamble, key: pair, hasNewKey: false };
-    return createSigner(parts, this.#cluster.parameters, this.#sessionOptions().firstReplica, {
+    const parts = { cluster: trust.preamble, key: pair };
+    return createSigner(parts, this.#sessionOptions().firstReplica, {
       clock,
       randomBytes,
     });
@@ -239,7 +239,6 @@ export class SessionClient {
       epoch: this.#epoch,
       faults,
       plainReplies,
-      namesPredecessors: true,
       firstReplica: this.#connection.firstReplica % faults.n,
     };
   }
@@ -301,7 +300,6 @@ export class SessionClient {
         const session = this.#session;
         engine.after(0, () => this.#verify(job, cluster, session));
       },
-      drained: () => {},
       wake: (at) => this.#wake(at),
       report: () => {},
     };

@@ -35,7 +35,6 @@ export function startClient(
   const { world } = cluster;
   const client = new Client({
     ...parts,
-    hasNewKey: false,
     sharesLinks: false,
     onEpoch: undefined,
     release: async () => undefined,

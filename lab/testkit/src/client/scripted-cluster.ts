@@ -2,6 +2,7 @@ import type { ClusterDescription, ReplicaAddress } from "@destiny/client/cluster
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { hasSession } from "@destiny/core/wire/clients/client-id";
 import {
   encodeOutcome,
@@ -62,7 +63,14 @@ export class ScriptedCluster {
     const { faults, preamble } = this;
     const { threshold } = this.scheme;
     const proven = { kind: "threshold", threshold, groupKey: "", shareKeys: [] } as const;
-    return { ...preamble, replicas, faults, replyScheme: plain ? { kind: "plain" } : proven, pipeline: 16 };
+    return {
+      ...preamble,
+      replicas,
+      faults,
+      replyScheme: plain ? { kind: "plain" } : proven,
+      pipeline: 16,
+      featureLevel: NEWEST_FEATURE_LEVEL,
+    };
   }
 
   /** The results of a request: each operation as it came. */

@@ -111,6 +111,7 @@ export function describeEpoch(
     faults: keys.faults,
     replyScheme: keys.scheme,
     pipeline: 16,
+    featureLevel: NEWEST_FEATURE_LEVEL,
     replicas: replicas ?? keys.members.map((_, id) => nowhere(id)),
     administrators: { keys: keys.administrators.map(({ publicKey }) => toHex(publicKey)), threshold: 2 },
   };

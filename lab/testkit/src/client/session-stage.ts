@@ -1,6 +1,6 @@
 import { type Call, requestCall } from "@destiny/client/session/queue/call";
 import { CallQueue } from "@destiny/client/session/queue/call-queue";
-import { RequestSigner, type Separation } from "@destiny/client/session/requests/request-signer";
+import { RequestSigner } from "@destiny/client/session/requests/request-signer";
 import type {
   ProofJob,
   SessionOptions,
@@ -29,8 +29,11 @@ export interface Sent {
 /**
  * `hangsUp` lets the session close spare links; a test must then bring up the links that are dialled again.
  */
-export type StageOptions = Partial<SessionOptions> &
-  Separation & { readonly hangsUp?: boolean; readonly queueMax?: number };
+export type StageOptions = Partial<SessionOptions> & {
+  readonly session?: Uint8Array;
+  readonly hangsUp?: boolean;
+  readonly queueMax?: number;
+};
 
 /** A session whose calls a test cancels by their tickets. */
 type StagedSession = Session & { cancel(ticket: number, reason: unknown, now: Micros): void };
@@ -61,7 +64,7 @@ export class SessionStage {
   constructor(n: number, options: StageOptions = {}, wallMillis: () => number = () => 1000) {
     this.cluster = new ScriptedCluster(n);
     const key = openEd25519().keyFromSeed(SEED);
-    const signer = new RequestSigner(this.cluster.preamble, key, new Timestamps(wallMillis), options);
+    const signer = new RequestSigner(this.cluster.preamble, key, new Timestamps(wallMillis), options.session);
     this.client = signer.client;
     const full = {
       faults: this.cluster.faults,

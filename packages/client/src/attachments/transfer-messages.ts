@@ -130,7 +130,7 @@ export function encodeRefusal(status: "unknown" | "forbidden", { seq, entry }: O
   return encodeTransferAnswer(status, new Writer(8).u48(seq).u16(entry).finish());
 }
 
-/** The answer to a `put` for which the disk has no room. Clients of 0.8.0 read only its status, "busy". */
+/** The answer to a `put` for which the disk has no room. */
 export function encodeLackOfRoom(): Uint8Array {
   return encodeTransferAnswer("busy", Uint8Array.of(1));
 }
@@ -139,7 +139,7 @@ export function isLackOfRoom({ status, bytes }: TransferAnswer): boolean {
   return status === "busy" && bytes[0] === 1;
 }
 
-/** The position in the bytes of a refusal. Replicas of 0.8.0 name none. */
+/** The position in the bytes of a refusal. Undefined if they name none. */
 export function positionOfRefusal(bytes: Uint8Array): OrderPosition | undefined {
   const input = new Reader(bytes);
   return bytes.length === 8 ? { seq: input.u48(), entry: input.u16() } : undefined;
@@ -157,7 +157,7 @@ export function encodeFirstLacking(piece: number): Uint8Array {
   return new Writer(4).u32(piece).finish();
 }
 
-/** Replicas of 0.8.0 name no piece, and get all again. */
+/** A replica that names no piece gets all again. */
 export function decodeFirstLacking(bytes: Uint8Array): number {
   return bytes.length === 4 ? new Reader(bytes).u32() : 0;
 }

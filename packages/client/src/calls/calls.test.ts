@@ -79,27 +79,24 @@ async function warmBundler(client: ReturnType<typeof fakeClient>): Promise<Bundl
 test("what is asked in one turn shares requests, in order, each with its own answer", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
-  const replies = Array.from({ length: 100 }, (_, i) =>
+  const replies = Array.from({ length: 270 }, (_, i) =>
     bundler.execute(Uint8Array.of(i), { deadlineMillis: 1_000 }),
   );
   await turn();
-  // 11 results of the largest size fit into one reply, and 8 requests are under way at once.
-  expect(client.calls.map(({ operations }) => operations.length)).toEqual(Array(8).fill(11));
-  expect(bundler.waiting).toBe(12);
+  // A burst begins with 32 calls in a request, and 8 requests are under way at once.
+  expect(client.calls.map(({ operations }) => operations.length)).toEqual(Array(8).fill(32));
+  expect(bundler.waiting).toBe(14);
   client.calls[0]?.answer();
   await turn();
   expect(client.calls[8]?.operations.map(([first]) => first)).toEqual(
-    Array.from({ length: 11 }, (_, i) => 88 + i),
+    Array.from({ length: 14 }, (_, i) => i),
   );
-  client.calls[1]?.answer();
-  await turn();
-  expect(client.calls[9]?.operations).toEqual([Uint8Array.of(99)]);
   for (const { answer } of client.calls) answer();
   const results = await Promise.all(replies);
   expect(results.map(({ reply, position }) => reply.outcomes[position])).toEqual(
-    Array.from({ length: 100 }, (_, i) => ({ ok: true, result: Uint8Array.of(i) })),
+    Array.from({ length: 270 }, (_, i) => ({ ok: true, result: Uint8Array.of(i) })),
   );
-  expect(results[88]?.reply.seq).toBe(9);
+  expect(results[256]?.reply.seq).toBe(9);
 });
 
 test("a thousand operations with small results share a request, and all can fail with the longest text", async () => {
@@ -200,7 +197,7 @@ test("a bundle never outgrows a request", async () => {
 test("a failed bundle fails all that is in it, and those after it go on", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
-  const replies = Array.from({ length: 20 }, (_, i) =>
+  const replies = Array.from({ length: 41 }, (_, i) =>
     bundler.execute(Uint8Array.of(i), { deadlineMillis: 500 }),
   );
   const settled = Promise.allSettled(replies);
@@ -209,7 +206,7 @@ test("a failed bundle fails all that is in it, and those after it go on", async 
   client.calls[0]?.fail(new DeadlineError("late", true));
   client.calls[1]?.answer();
   const states = (await settled).map(({ status }) => status);
-  expect(states).toEqual([...Array(11).fill("rejected"), ...Array(9).fill("fulfilled")]);
+  expect(states).toEqual([...Array(32).fill("rejected"), ...Array(9).fill("fulfilled")]);
   expect(bundler.waiting).toBe(0);
 });
 
@@ -228,7 +225,7 @@ test("an operation that is given up before its turn is never sent", async () => 
   const client = fakeClient();
   const bundler = await warmBundler(client);
   const aborted = new AbortController();
-  const many = Array.from({ length: 88 }, () =>
+  const many = Array.from({ length: 256 }, () =>
     bundler.execute(new Uint8Array(1), { deadlineMillis: 1_000 }),
   );
   const one = bundler.execute(Uint8Array.of(1), { deadlineMillis: 1_000, signal: aborted.signal });
@@ -260,19 +257,19 @@ test("large results are under way for one request at a time, and small results f
 test("queries whose reply was displaced by later results are sent again", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
-  const replies = Array.from({ length: 22 }, () => bundler.execute(QUERY, PATIENT));
+  const replies = Array.from({ length: 64 }, () => bundler.execute(QUERY, PATIENT));
   await turn();
   client.calls[0]?.fail(new SupersededError("not kept"));
   client.calls[1]?.answer();
   await turn();
   client.calls[2]?.answer();
-  expect(await Promise.all(replies)).toHaveLength(22);
+  expect(await Promise.all(replies)).toHaveLength(64);
 });
 
 test("a command whose reply was displaced is never sent again, nor is a query before it", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
-  const replies = Array.from({ length: 22 }, (_, i) => bundler.execute(i === 1 ? COMMAND : QUERY, PATIENT));
+  const replies = Array.from({ length: 64 }, (_, i) => bundler.execute(i === 1 ? COMMAND : QUERY, PATIENT));
   const settled = Promise.allSettled(replies);
   await turn();
   client.calls[0]?.fail(new SupersededError("not kept"));
@@ -293,7 +290,7 @@ test("a lost reply that no later request explains still says that the key is in 
 
 test.each([
   [128, 0],
-  [268, 1],
+  [513, 1],
 ])(
   "of %i operations that wait beyond the limit, %i are refused before their deadline",
   async (length, count) => {
@@ -312,7 +309,7 @@ test.each([
 test("an urgent operation is sent before those that wait", async () => {
   const client = fakeClient();
   const bundler = await warmBundler(client);
-  for (let i = 0; i < 200; i += 1) bundler.execute(COMMAND, PATIENT).catch(() => undefined);
+  for (let i = 0; i < 400; i += 1) bundler.execute(COMMAND, PATIENT).catch(() => undefined);
   await turn();
   bundler.execute(Uint8Array.of(9), { ...PATIENT, sequencing: { isUrgent: true } }).catch(() => undefined);
   client.calls[0]?.answer();

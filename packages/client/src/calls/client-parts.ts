@@ -15,8 +15,6 @@ export interface ClientParts {
   readonly cluster: ClusterDescription;
   readonly options: FullOptions;
   readonly key: ClientKey;
-  /** Whether the key was made for this client, so that no other connection has it. */
-  readonly hasNewKey: boolean;
   /** The replica at which the client session begins, if one was chosen. */
   readonly first: ReplicaId | undefined;
   readonly proofs: GivenVerifiers | null;
@@ -32,8 +30,6 @@ export interface ClientParts {
   readonly release: () => Promise<void>;
   /** For a further session of another client: its first coordinator in the newest epoch. */
   readonly furtherAt?: ReplicaId;
-  /** Whether the client reserves timestamps at every feature level, and begins no client session. */
-  readonly isSessionless?: boolean;
   /** For a further session that takes another client's commands: the queue of that client. */
   readonly queue?: CallQueue | undefined;
   /** A simulation passes its own timers, clock and randomness. */

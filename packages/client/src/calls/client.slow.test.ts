@@ -48,7 +48,7 @@ async function connectTo(
 ): Promise<Client> {
   const description = cluster.description(fakes.map(({ address }) => address));
   const defaults = { proofs, seed, retryMillis: 50, coordinator: "assigned" } as const;
-  const client = await openClient({ cluster: { ...description, featureLevel: 5 }, ...defaults, ...options });
+  const client = await openClient({ cluster: description, ...defaults, ...options });
   open.push(client);
   return client;
 }

@@ -1,6 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import { type Rules, rulesOf } from "@destiny/core/kernel/rules";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientId } from "@destiny/core/wire/clients/client-id";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -21,7 +20,6 @@ import { ReadLinks } from "../reads/read-links.ts";
 import { BundleSender } from "../reads/unanimous/bundle-sender.ts";
 import { UnanimousReader } from "../reads/unanimous/unanimous-reader.ts";
 import { CallQueue } from "../session/queue/call-queue.ts";
-import type { RequestSigner } from "../session/requests/request-signer.ts";
 import type { ProofJob, SessionPort } from "../session/requests/session-port.ts";
 import { Session } from "../session/session.ts";
 import { Calls } from "./calls.ts";
@@ -29,6 +27,7 @@ import { type ClientListener, type ClientParts, furtherParts } from "./client-pa
 import type { SubmitOptions } from "./connect-options.ts";
 import { KeyAdmission } from "./key-admission.ts";
 import { keepNearest, type Probe } from "./nearest.ts";
+import { isOldEpoch } from "./old-cluster.ts";
 import { Reachability } from "./reachability.ts";
 import { ReplyLineage } from "./reply-lineage.ts";
 import { SessionLinks } from "./session-links.ts";
@@ -38,8 +37,8 @@ import { SessionTimer } from "./session-timer.ts";
 const SUBMIT_OPTION_NAMES: OptionNames<SubmitOptions> = { deadlineMillis: true, signal: true };
 
 /**
- * A client of a cluster, created by `openClient`. Each submission executes at most once, and from feature
- * level 4 never after a later one. Every promise settles by its deadline. The protocol is in {@link Session};
+ * A client of a cluster, created by `openClient`. Each submission executes at most once, and
+ * never after a later one. Every promise settles by its deadline. The protocol is in {@link Session};
  * this class supplies the links, timers and proof verification.
  */
 export class Client {
@@ -50,8 +49,6 @@ export class Client {
   readonly calls: Calls;
   readonly timing: Timing;
   listener: ClientListener | undefined;
-  /** The rules of the newest epoch that this client knows. */
-  readonly rules = (): Rules => rulesOf(this.#cluster);
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
   readonly #proofs: EpochVerifiers;
@@ -63,8 +60,8 @@ export class Client {
    * names no replica.
    */
   #chosenCoordinator: ReplicaId | undefined;
-  /** The key, from feature level 5 with the session of this connection. */
-  #clientId: ClientId;
+  /** The key, with the session of this connection. */
+  readonly #clientId: ClientId;
   readonly #links: SessionLinks;
   readonly #misbehaviour = new Map<ReplicaId, number>();
   readonly #reachability = new Reachability();
@@ -97,14 +94,9 @@ export class Client {
       this.#chosenCoordinator ??
       positionIn(this.#cluster, cluster, parts.first) ??
       this.id;
-    const signer = createSigner(
-      parts,
-      parts.isSessionless ? {} : this.#cluster,
-      continued ?? first,
-      parts.sources,
-    );
+    const signer = createSigner(parts, continued ?? first, parts.sources);
     this.#clientId = signer.client;
-    if (key.user) signer.expected = () => expectedCallerOf(this.#cluster, key);
+    if (key.user) signer.expected = () => expectedCallerOf(key);
     const session = sessionOptionsOf(this.#cluster, options, first);
     this.#session = new Session(session, signer, this.#createSessionPort(), this.calls.queue);
     this.window = this.#session.window;
@@ -257,7 +249,7 @@ export class Client {
 
   /**
    * Periodically looks for the replica with the shortest round trip, and moves to that coordinator. Called by
-   * `openClient` for a given key; a new key is drawn to fit the nearest replica.
+   * `openClient` for a given key; a client with a new key stays where it has begun.
    */
   seekNearest(): void {
     if (this.#parts.options.coordinator !== "nearest") return;
@@ -286,12 +278,7 @@ export class Client {
     this.#chosenCoordinator = chosen;
     this.#cluster = next;
     this.#proofs.enter(next);
-    const isDraining =
-      this.rules().clientSessions && this.#clientId === this.id && !this.#parts.isSessionless;
-    this.#session = this.#session.follow({
-      ...sessionOptionsOf(next, options, first ?? this.id),
-      isDraining,
-    });
+    this.#session = this.#session.follow(sessionOptionsOf(next, options, first ?? this.id));
     this.start();
     // Load the new epoch's public keys while the links connect. An error is ignored here, because the
     // verification of a proof meets the same error.
@@ -299,22 +286,12 @@ export class Client {
     notifyEpoch(onEpoch, next);
   }
 
-  /**
-   * Continues in a client session, once the cluster has reached feature level 5 and no request without a
-   * session is in flight.
-   */
-  #beginClientSession(): void {
-    if (this.#clientId !== this.id || this.#lifetime.signal.aborted) return;
-    const first = this.#chosenCoordinator ?? this.coordinator ?? this.id;
-    this.#relink(first, createSigner(this.#parts, this.#cluster, first, this.#parts.sources));
-  }
-
   /** Opens all links again, with new hellos. The pending calls and reads continue. */
-  #relink(first: ReplicaId | Digest, signer?: RequestSigner): void {
+  #relink(): void {
+    const first = this.coordinator ?? this.id;
     this.#leaveEpoch();
-    this.#clientId = signer?.client ?? this.#clientId;
-    this.#reader?.reconnectAs(this.#clientId);
-    this.#session = this.#session.follow(sessionOptionsOf(this.#cluster, this.#parts.options, first), signer);
+    this.#reader?.reconnect();
+    this.#session = this.#session.follow(sessionOptionsOf(this.#cluster, this.#parts.options, first));
     this.start();
   }
 
@@ -342,7 +319,6 @@ export class Client {
       trusts: (replica) => this.#links.get(replica)?.isTrusted === true,
       verify: (job) => void this.#verify(job),
       addLineage: (reply) => this.#lineage.addKnown(reply),
-      drained: () => queueMicrotask(() => this.#beginClientSession()),
       wake: (at) => this.#timer.wake(at),
       report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
     };
@@ -353,6 +329,7 @@ export class Client {
     return {
       isIdle: (replica) => this.#reachability.wasReached && !this.#session.awaitsLink(replica, isBack()),
       up: (replica, coordinator, roundTrip) => {
+        if (isOldEpoch(this.#cluster)) return this.#admission.onOldEpoch(replica);
         this.#admission.onUp(replica);
         this.#session.linkUp(replica, coordinator, this.#timer.now(), roundTrip);
         this.#reachability.checkReached(this.#cluster, this.#links.values());
@@ -384,7 +361,7 @@ export class Client {
       client: this,
       reachability: this.#reachability,
       session: () => this.#session,
-      relink: () => this.#relink(this.coordinator ?? this.id),
+      relink: () => this.#relink(),
       end: (error) => {
         this.#closing ??= this.#close(error);
       },

@@ -1,19 +1,18 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { userRefusalIn } from "@destiny/core/wire/clients/user-refusal";
-import { RefusedError, RemovedError, UNLISTED_REASON } from "../client-errors.ts";
+import { OldClusterError, RefusedError, RemovedError, UNLISTED_REASON } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
-import { expectedCallerOf } from "../links/client-identity.ts";
 import type { Session } from "../session/session.ts";
 import type { CertifiedUser, UserListener } from "../users/certified-user.ts";
-import type { ClientKey } from "../users/client-key.ts";
 import { isUnlisted, UserRefusedError, userRefusalNamed } from "../users/user-errors.ts";
 import type { Calls } from "./calls.ts";
+import { showsOldEpoch } from "./old-cluster.ts";
 import type { Reachability } from "./reachability.ts";
 
 interface AdmissionParts {
   readonly user: CertifiedUser | undefined;
-  readonly client: { readonly calls: Calls; readonly cluster: ClusterDescription; readonly key: ClientKey };
+  readonly client: { readonly calls: Calls; readonly cluster: ClusterDescription };
   readonly reachability: Reachability;
   session(): Session;
   /** Opens all links of the client again. */
@@ -22,7 +21,7 @@ interface AdmissionParts {
   end(error: Error): void;
 }
 
-/** Fails a client's calls while f + 1 replicas refuse its key, be it listed or certified. */
+/** Fails a client's calls while f + 1 replicas refuse its key, be it listed or certified, or are too old for it. */
 export class KeyAdmission implements UserListener {
   readonly #parts: AdmissionParts;
 
@@ -47,8 +46,15 @@ export class KeyAdmission implements UserListener {
     else user?.doubt();
   }
 
+  /** Called when a replica serves an epoch whose feature level is too low. One replica may lie, so all are asked. */
+  onOldEpoch(replica: ReplicaId): void {
+    this.#parts.session().dialAll();
+    this.onDown(replica, new OldClusterError());
+  }
+
   /** Takes a reply that refuses the certified key. Its request stays in flight, since a renewal may follow. */
   takes(replica: ReplicaId, reply: Reply): boolean {
+    if (showsOldEpoch(this.#parts.client.cluster, reply)) this.onOldEpoch(replica);
     const reason = reply.type === "refusal" ? this.#parts.user && userRefusalIn(reply) : undefined;
     if (reason !== undefined) this.onDown(replica, UserRefusedError.of(reason));
     return reason !== undefined;
@@ -78,8 +84,7 @@ export class KeyAdmission implements UserListener {
 
   /** A call is not signed again, because its first request could still run under a later certificate. */
   backdated(error: UserRefusedError): void {
-    const { client, session } = this.#parts;
-    if (expectedCallerOf(client.cluster, client.key)) session().rejectAll((isSent) => error.forCall(isSent));
+    this.#parts.session().rejectAll((isSent) => error.forCall(isSent));
   }
 
   replaced(): void {
@@ -93,6 +98,10 @@ export class KeyAdmission implements UserListener {
 
   #check(): void {
     const { reachability, user, client, session } = this.#parts;
+    if (reachability.checkOld(client.cluster)) {
+      client.calls.refusal = () => new OldClusterError();
+      return session().rejectAll(client.calls.refusal);
+    }
     const refusing = reachability.checkRefused(client.cluster);
     const error = user?.error;
     const refusal = refusing === null ? undefined : () => new RefusedError(RefusalCode.NotAdmitted, refusing);

@@ -9,7 +9,7 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import { ProofVerifier } from "../proof-verifier.ts";
 import { Ranking } from "../ranking/ranking.ts";
-import { chooseFrom, drawNearest, findNearer, keepNearest, seedFor } from "./nearest.ts";
+import { chooseFrom, drawNearest, findNearer, keepNearest } from "./nearest.ts";
 import { openClient } from "./open-client.ts";
 
 const scripted = new ScriptedCluster(3);
@@ -32,7 +32,13 @@ async function replicasAt(
       if (message.type !== "hello") return;
       const { client } = message;
       const coordinator = defaultCoordinatorOf(client, fakes.length);
-      const notice = { client, latest: 0, assigns, crowded: crowded.includes(id) };
+      const queue = {
+        wait: 0,
+        batchBytes: 0,
+        isProgressing: false,
+        ...(crowded.includes(id) && { isContended: true as const }),
+      };
+      const notice = { client, latest: 0, assigns, crowded: false, queue };
       send(encodeFrame(encodeNotice(notice)));
       const welcome = (): void => send({ type: "welcome", replica: id, coordinator });
       if (millis[id] === 0) welcome();
@@ -54,7 +60,7 @@ test("a new client has the nearest replica for its coordinator", async () => {
 test.each([{}, { seed: new Uint8Array(32) }])(
   "a client goes on with the hello of its probe (%#)",
   async (key) => {
-    const cluster = { ...(await replicasAt([100_000, 100_000, 0])), featureLevel: 5 };
+    const cluster = await replicasAt([100_000, 100_000, 0]);
     const fakes = open.filter((each) => each instanceof FakeReplica);
     const connections = () => fakes.map((fake) => fake.connections);
     const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
@@ -91,7 +97,7 @@ test.each([
   const dial = vi.spyOn(LinkPool.prototype, "open").mockReturnValue(null);
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
   onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
-  const key = openEd25519().keyFromSeed(seedFor(0, 3));
+  const key = openEd25519().keyFromSeed(new Uint8Array(32));
   const links = { sentCount: 0 };
   const end = new AbortController();
   keepNearest(client, { key, links, prefer() {}, signal: end.signal, isPlaced: true });
@@ -144,7 +150,7 @@ test("replicas say in time whether they are crowded", async () => {
 
 test("a client with a key of its own finds a replica that is clearly nearer, and no other", async () => {
   const cluster = await replicasAt([300, 600, 0]);
-  const client = openEd25519().keyFromSeed(seedFor(0, 3));
+  const client = openEd25519().keyFromSeed(new Uint8Array(32));
   const { signal } = new AbortController();
   // A pause of this process makes the round trips equal, and the client rightly stays.
   await expect.poll(() => findNearer(cluster, client, 0, signal)).toBe(2);
@@ -161,7 +167,7 @@ test("if no replica answers, none is the nearest, and nobody waits for long", as
 });
 
 test("where a client's id selects its leader, new clients take the leaders in turn", async () => {
-  const cluster = { ...(await replicasAt([0, 0, 0], [], false)), featureLevel: 5 };
+  const cluster = await replicasAt([0, 0, 0], [], false);
   const draw = (): Promise<unknown> => drawNearest(cluster, AbortSignal.timeout(30_000));
   await expect.poll(async () => new Set([await draw(), await draw(), await draw()]).size).toBe(3);
 });

@@ -1,10 +1,8 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { ClientId } from "@destiny/core/wire/clients/client-id";
 import type { Notice } from "@destiny/core/wire/clients/client-link";
 import type { Channel } from "@destiny/core/wire/clients/signed-hello";
-import { toDigest } from "@destiny/core/wire/reader";
 import { openEd25519, SEED_BYTES } from "@destiny/crypto/signatures/ed25519";
 import { andThen } from "@destiny/system/time/maybe-promise";
 import type { ClusterDescription } from "../cluster-description.ts";
@@ -76,18 +74,6 @@ export function keepNearest(client: LocatedClient, { key, prefer, signal, isPlac
   signal.addEventListener("abort", () => clearTimeout(timer), { once: true });
 }
 
-/**
- * Draws random seeds until the key's default coordinator is this replica, so that the client needs no
- * reassignment request.
- */
-export function seedFor(coordinator: ReplicaId, n: number): Uint8Array {
-  const { publicKeyFromSeed } = openEd25519();
-  for (;;) {
-    const seed = Uint8Array.from(randomBytes(SEED_BYTES));
-    if (defaultCoordinatorOf(toDigest(publicKeyFromSeed(seed)), n) === coordinator) return seed;
-  }
-}
-
 /** Probes the replicas and chooses a coordinator with {@link chooseFrom}. Undefined if no replica answers. */
 export async function drawNearest(
   cluster: ClusterDescription,
@@ -103,7 +89,7 @@ export async function drawNearest(
 /** A link on which a hello has measured the round trip to a replica. */
 export interface Probe {
   readonly replica: ReplicaId;
-  /** The id in the hello. If it has a session, the replica is that session's first coordinator. */
+  /** The id in the hello. The replica is its session's first coordinator. */
   readonly client: ClientId;
   /** Gives the same link to a further user with that id. */
   readonly links: SharedLinks;
@@ -156,11 +142,8 @@ function endProbes({ probes, trips, waiting }: Measurement, kept: ReplicaId | un
 }
 
 /** A probe that has no link yet. */
-function newProbe(
-  { cluster, key, pool }: Pick<RoundTripSurvey, "cluster" | "key" | "pool">,
-  replica: ReplicaId,
-): Probe {
-  const client = drawClientId(cluster, key, replica);
+function newProbe({ key, pool }: Pick<RoundTripSurvey, "key" | "pool">, replica: ReplicaId): Probe {
+  const client = drawClientId(key, replica);
   return { replica, client, links: new SharedLinks(pool), link: null };
 }
 
@@ -241,7 +224,7 @@ interface RoundTripSurvey {
 export interface Answers {
   /** The round-trip time of each replica that has answered the hello. */
   readonly trips: ReadonlyMap<ReplicaId, Micros>;
-  /** The replicas whose gates make calls wait, or that report high load (up to version 0.7.0). */
+  /** The replicas whose gates make calls wait. */
   readonly crowded: ReadonlySet<ReplicaId>;
   /** Whether several replicas propose, and a client's id alone selects its proposer, as in MirBFT. */
   readonly hasBuckets?: boolean;
@@ -281,7 +264,7 @@ async function measureRoundTrips(survey: RoundTripSurvey): Promise<Measurement> 
     if (signal.aborted || waiting.size === 0) return resolve();
     const notice = (replica: ReplicaId, it: Notice): void => {
       assigns ||= it.assigns;
-      if (it.crowded || it.queue?.isContended) crowded.add(replica);
+      if (it.queue?.isContended) crowded.add(replica);
     };
     const events = { up, down: settle, message: () => undefined, notice };
     probes = replicas.map((replica) => {

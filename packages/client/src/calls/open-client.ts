@@ -1,6 +1,4 @@
 import { randomBytes } from "node:crypto";
-import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { helloStatement } from "@destiny/core/wire/statement";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
@@ -14,12 +12,12 @@ import type { ClientParts } from "./client-parts.ts";
 import type { FullOptions } from "./connect-options.ts";
 import { type ConnectOptions, withDefaults } from "./connect-options.ts";
 import type { Distances, Probe } from "./nearest.ts";
-import { probeNearest, seedFor } from "./nearest.ts";
-import { confirmCertificate, openUser, submitAsUser } from "./open-user.ts";
+import { probeNearest } from "./nearest.ts";
+import { openUser, submitAsUser } from "./open-user.ts";
 
 const SEED_BYTES = 32;
 
-interface Placement extends Pick<ClientParts, "key" | "first"> {
+interface Placement extends Pick<ClientParts, "first"> {
   readonly probe?: Probe | undefined;
   readonly distances?: Distances | undefined;
 }
@@ -37,11 +35,11 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
   const isOwnPool = !sharesLinks && openLocalLink === undefined && pool instanceof LinkPool;
   const hasNewKey = options.seed === undefined && options.signer === undefined;
   const key = await openKey(options, full.connectMillis);
-  const user = await openUser(options, key, pool, full.connectMillis);
+  const user = await openUser(options, key, full.connectMillis);
   key.user = user;
   const begun = runningMillis();
   const ownPool = isOwnPool ? pool : undefined;
-  const { probe, distances, ...placed } = await placeClient(options, full, { key, hasNewKey }, ownPool);
+  const { probe, distances, first } = await placeClient(options, full, { key, hasNewKey }, ownPool);
   let client: Client | undefined;
   const verifier = options.proofs === undefined ? shareVerifier(cluster, options.log) : undefined;
   try {
@@ -53,16 +51,13 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
     };
     const shared = { cluster, pool, onEpoch: options.onEpoch, openLocalLink, sharesLinks, proofs, release };
     const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
-    client = new Client({ ...shared, ...placed, options: { ...full, connectMillis }, hasNewKey }, probe);
+    client = new Client({ ...shared, key, first, options: { ...full, connectMillis } }, probe);
     if (client.cluster === cluster) distances?.passTo(client.ranking);
     startRenewals(client);
     client.start();
     // The session now holds the link, and must be able to close it at the end of the epoch.
     probe?.link?.close();
-    if (options.awaitReplicas !== false) {
-      await client.reached();
-      await confirmCertificate(client, connectMillis);
-    }
+    if (options.awaitReplicas !== false) await client.reached();
     if (!hasNewKey) client.seekNearest();
     return client;
   } catch (error) {
@@ -80,32 +75,26 @@ function startRenewals(client: Client): void {
 }
 
 /**
- * Gives a new client its first coordinator, for which a new key may be drawn again.
+ * Gives a new client its first coordinator.
  * If the client has a `pool` of its own, it can continue
  * the session and the link of the `probe` that has found that coordinator, which saves three round trips.
  */
 async function placeClient(
   { cluster, awaitReplicas }: ConnectOptions,
   { coordinator, connectMillis }: FullOptions,
-  { key, hasNewKey }: Pick<ClientParts, "key" | "hasNewKey">,
+  { key, hasNewKey }: { readonly key: ClientKey; readonly hasNewKey: boolean },
   pool: LinkPool | undefined,
 ): Promise<Placement> {
-  const { clientSessions } = rulesOf(cluster);
-  const mayChoose = hasNewKey || (clientSessions && awaitReplicas !== false);
-  if (coordinator === "assigned" || !mayChoose) return { key, first: undefined };
-
-  const placeAt = (first: ReplicaId | undefined) =>
-    hasNewKey && first !== undefined
-      ? { key: openEd25519().keyFromSeed(seedFor(first, cluster.faults.n)), first: undefined }
-      : { key, first };
-  if (coordinator !== "nearest") return placeAt(coordinator);
+  if (typeof coordinator === "number") return { first: coordinator };
+  // A client with a given key that does not wait for the replicas seeks the nearest one later.
+  if (coordinator === "assigned" || (!hasNewKey && awaitReplicas === false)) return { first: undefined };
   const signal = AbortSignal.timeout(Math.ceil(connectMillis / 2));
-  const continues = clientSessions && pool?.epochs.epoch === (cluster.epoch ?? 0);
+  const continues = pool?.epochs.epoch === (cluster.epoch ?? 0);
   const probe = await probeNearest({ cluster, key, signal, pool: continues ? pool : new LinkPool(cluster) });
   const distances = probe?.distances;
-  if (continues) return { key, first: probe?.replica, probe, distances };
+  if (continues) return { first: probe?.replica, probe, distances };
   probe?.link?.close();
-  return { ...placeAt(probe?.replica), distances };
+  return { first: probe?.replica, distances };
 }
 
 /**

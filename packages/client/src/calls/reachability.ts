@@ -1,7 +1,15 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Timing } from "@destiny/system/time/running-time";
-import { ConnectError, SigningError, UNLISTED_REASON, UnlistedError } from "../client-errors.ts";
+import {
+  ConnectError,
+  OldClusterError,
+  SigningError,
+  UNLISTED_REASON,
+  UnlistedError,
+} from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
+
+const OLD_CLUSTER_REASON = new OldClusterError().message;
 
 /** Knows whether a client reaches its cluster, and why not. */
 export class Reachability {
@@ -59,6 +67,13 @@ export class Reachability {
     this.refusedBy = refusing.length >= faults.oneCorrect ? refusing : null;
     if (this.refusedBy !== null) this.#onReached?.(new UnlistedError());
     return this.refusedBy;
+  }
+
+  /** Whether f + 1 replicas serve an epoch that is too old. If so, rejects {@link wait}. */
+  checkOld({ faults }: ClusterDescription): boolean {
+    const isOld = this.downFor(OLD_CLUSTER_REASON).length >= faults.oneCorrect;
+    if (isOld) this.#onReached?.(new OldClusterError());
+    return isOld;
   }
 
   /** The replicas whose links are down for this reason. */

@@ -1,19 +1,20 @@
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
+import { LIMITS } from "@destiny/core/wire/limits";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
-import { expect, onTestFinished, test, vi } from "vitest";
+import { expect, onTestFinished, test } from "vitest";
 import { ProofVerifier } from "../proof-verifier.ts";
 import { withDefaults } from "./connect-options.ts";
 import { openClient } from "./open-client.ts";
 import { spreadWhenAdvised } from "./session-group.ts";
 
 const scripted = new ScriptedCluster(3);
-/** Three such results fit in one reply, so 18 calls make six requests. */
-const THIRD = { deadlineMillis: 20_000, resultBytesMax: 800_000 };
+/** A call that may have a large result is a request of its own. */
+const ALONE = { deadlineMillis: 60_000, resultBytesMax: LIMITS.largeBytesMax };
 const PATIENT = { timeout: 20_000 };
 
-async function begin(featureLevel = 5) {
+async function begin() {
   const fakes = await Promise.all([0, 1, 2].map((id) => FakeReplica.listen(id)));
   const identities = new Set<string>();
   const counts = [0, 0, 0];
@@ -28,14 +29,14 @@ async function begin(featureLevel = 5) {
       send(scripted.proven(message.request));
     };
   }
-  const cluster = { ...scripted.description(fakes.map(({ address }) => address)), featureLevel };
+  const cluster = scripted.description(fakes.map(({ address }) => address));
   const proofs = new ProofVerifier(scripted.scheme, scripted.preamble);
   const client = await openClient({ cluster, proofs, coordinator: 0, retryMillis: 8_000 });
   onTestFinished(() => client.close());
   spreadWhenAdvised(client);
   const submitSix = async (): Promise<number[]> => {
     counts.fill(0);
-    await Promise.all(Array.from({ length: 18 }, () => client.calls.execute(Uint8Array.of(1), THIRD)));
+    await Promise.all(Array.from({ length: 6 }, () => client.calls.execute(Uint8Array.of(1), ALONE)));
     return counts;
   };
   return { fakes, client, identities, submitSix };
@@ -50,13 +51,6 @@ test("a group uses one coordinator, after advice all that it reaches, and closes
   expect([...identities]).toEqual([client.id]);
   await client.close();
   await expect.poll(() => fakes[2]?.connections, PATIENT).toBe(0);
-});
-
-test("below feature level 5, a group opens no further session", async () => {
-  const { client } = await begin(4);
-  const openSession = vi.spyOn(client, "openSession");
-  client.listener?.advised(0);
-  expect(openSession).not.toHaveBeenCalled();
 });
 
 test("a client that names its coordinator, or keeps the assigned one, follows no advice", async () => {

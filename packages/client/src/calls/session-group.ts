@@ -1,5 +1,4 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import type { Countdown } from "@destiny/system/time/running-time";
 import { RETRY_MILLIS } from "../ranking/durations.ts";
 import { Gathering } from "../session/moving/gathering.ts";
@@ -13,7 +12,7 @@ const SESSIONS_MAX = 32;
 /**
  * For a client whose commands may execute in any order. Once a coordinator says that links are the limit, a
  * client session of the same key at each coordinator takes commands from the client's queue. The further
- * sessions need feature level 5, and close with the client.
+ * sessions close with the client.
  */
 export function spreadWhenAdvised(client: Client): void {
   client.listener = new SessionGroup(client);
@@ -34,7 +33,6 @@ class SessionGroup implements ClientListener {
 
   advised(coordinator: ReplicaId): void {
     const { cluster, timing } = this.#client;
-    if (!rulesOf(cluster).clientSessions) return;
     this.#gathering.onAdvice(timing.runningMillis() * 1000);
     this.#takers.isSpread = true;
     this.#timer ??= timing.inBackground(RETRY_MILLIS, () => this.#review());

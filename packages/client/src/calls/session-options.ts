@@ -1,7 +1,5 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
-import { isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { type ClientId, sessionOf } from "@destiny/core/wire/clients/client-id";
 import type { Preamble } from "@destiny/core/wire/statement";
@@ -24,21 +22,15 @@ export function sessionOptionsOf(
   first: ReplicaId | Digest,
 ): SessionOptions {
   const { epoch = 0, faults, replyScheme, pipeline } = cluster;
-  // Without sessions, all connections of a key share the cluster's pipeline.
-  const isFixed = options.hasFixedPipeline === true || !rulesOf(cluster).clientSessions;
   return {
     epoch,
     faults,
     plainReplies: replyScheme.kind === "plain",
-    namesPredecessors: rulesOf(cluster).predecessors,
-    hasBudgets: rulesOf(cluster).resultBudgets,
-    provesAgain: rulesOf(cluster).repeatedProofs && replyScheme.kind !== "plain",
-    mayBeLarge: (operation) => rulesOf(cluster).largeValues && isEtcdRequest(operation.subarray(1)),
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
     leavesSlow: options.leavesSlow,
     followsAdvice: options.followsAdvice,
     pipeline: Math.min(options.pipeline, pipeline),
-    distantPipeline: Math.min((isFixed ? 1 : 2) * options.pipeline, pipeline),
+    distantPipeline: Math.min((options.hasFixedPipeline === true ? 1 : 2) * options.pipeline, pipeline),
     retryMicros: options.retryMillis * 1000,
     retryMaxMicros: options.retryMaxMillis * 1000,
   };
@@ -53,30 +45,23 @@ export interface Sources {
 }
 
 /**
- * Creates the signer of a connection that begins in the epoch `current`: with a session that starts at
- * `first` if the epoch has client sessions, and otherwise with reserved timestamps, unless the key was made
- * for this connection. `first` may also be a probe, whose session is then continued.
+ * Creates the signer of a connection, with a session that starts at `first`. `first` may also be a probe, whose
+ * session is then continued.
  */
 export function createSigner(
-  { cluster, key, hasNewKey }: { cluster: Preamble; key: ClientKey; hasNewKey: boolean },
-  current: Parameters<typeof rulesOf>[0],
+  { cluster, key }: { cluster: Preamble; key: ClientKey },
   first: ReplicaId | Digest | { readonly client: ClientId },
   sources: Sources = { randomBytes },
 ): RequestSigner {
-  const withoutSession = hasNewKey ? {} : { randomBytes: sources.randomBytes };
-  const separation = rulesOf(current).clientSessions
-    ? {
-        session:
-          typeof first === "object"
-            ? sessionOf(first.client)
-            : drawSession(first, sources.randomBytes, key.user !== undefined),
-      }
-    : withoutSession;
+  const session =
+    typeof first === "object"
+      ? sessionOf(first.client)
+      : drawSession(first, sources.randomBytes, key.user !== undefined);
   return new RequestSigner(
     cluster,
     immediateKeyOf(key),
     new Timestamps(sources.clock ?? key.user?.clock),
-    separation,
+    session,
   );
 }
 

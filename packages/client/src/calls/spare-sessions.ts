@@ -1,5 +1,4 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import type { Executed } from "../proofs/verified-reply.ts";
 import { MILLIS, RETRY_MILLIS } from "../ranking/durations.ts";
@@ -97,9 +96,7 @@ export function spareSessionsOf(client: Client): SpareSessions {
   const source: SessionSource = {
     candidates() {
       const coordinator = client.coordinator ?? 0;
-      return rulesOf(client.cluster).clientSessions
-        ? [...client.ranking.besides(coordinator), coordinator]
-        : [];
+      return [...client.ranking.besides(coordinator), coordinator];
     },
     open(coordinator) {
       const spare = client.openSession(coordinator);

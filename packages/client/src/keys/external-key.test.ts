@@ -31,7 +31,7 @@ async function connectWith(signer: SigningKey, options: Partial<ConnectOptions> 
         send(scripted.proven(message.request));
     };
   }
-  const cluster = { ...scripted.description(fakes.map(({ address }) => address)), featureLevel: 5 };
+  const cluster = scripted.description(fakes.map(({ address }) => address));
   const client = await openClient({
     cluster,
     proofs,

@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import {
   type ClientId,
   clientIdOf,
@@ -10,13 +9,12 @@ import {
 } from "@destiny/core/wire/clients/client-id";
 import type { ExpectedCaller } from "@destiny/core/wire/clients/expected-caller";
 import { toDigest } from "@destiny/core/wire/reader";
-import type { ClusterDescription } from "../cluster-description.ts";
 import { type ClientKey, callerOf } from "../users/client-key.ts";
 
 /**
  * Draws the id of a client session. Two of its bytes select the session's first coordinator
  * (`defaultCoordinatorOf`): the given replica, or the default coordinator of the given key. Its prefix tells
- * replicas to demand a signed hello, and whether the key acts for a user.
+ * replicas whether the key acts for a user.
  */
 export function drawSession(
   first: ReplicaId | Digest,
@@ -32,22 +30,15 @@ export function drawSession(
 }
 
 /**
- * The id for a connection that sends no requests. It has a session where that is possible, as replicas limit
+ * The id for a connection that sends no requests. It has a session, as replicas limit
  * the connections of one id.
  */
-export function drawClientId(
-  cluster: ClusterDescription,
-  { publicKey, user }: ClientKey,
-  first?: ReplicaId,
-): ClientId {
+export function drawClientId({ publicKey, user }: ClientKey, first?: ReplicaId): ClientId {
   const identity = toDigest(publicKey);
-  return rulesOf(cluster).clientSessions
-    ? clientIdOf(identity, drawSession(first ?? identity, randomBytes, user !== undefined))
-    : identity;
+  return clientIdOf(identity, drawSession(first ?? identity, randomBytes, user !== undefined));
 }
 
-/** What the key's calls state as their caller. Undefined if the epoch's replicas cannot decode that. */
-export function expectedCallerOf(cluster: ClusterDescription, key: ClientKey): ExpectedCaller | undefined {
-  if (!rulesOf(cluster).expectedCallers) return undefined;
+/** What the key's calls state as their caller. */
+export function expectedCallerOf(key: ClientKey): ExpectedCaller {
   return { caller: callerOf(key), issuedAt: key.user?.registration.certificate.issuedAt ?? 0 };
 }

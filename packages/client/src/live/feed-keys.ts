@@ -36,12 +36,11 @@ export class FeedKeys {
     return digestOf(new Writer(64).raw(this.#own.publicKey).u48(this.#feedCount).finish());
   }
 
-  /** Null unless this member of this epoch has signed the offer. A user also needs pushes that are for its certificate. */
+  /** Null unless this member of this epoch has signed the offer. */
   agree(offer: Uint8Array, cluster: ClusterDescription, replica: ReplicaId, feed: Digest): FeedKey | null {
     const hostKey = cluster.hostKeys?.[replica];
     if (hostKey === undefined || offer.length <= AGREEMENT_KEY_BYTES) return null;
-    const expected = expectedCallerOf(cluster, this.#key);
-    if (expected === undefined && this.#key.user !== undefined) return null;
+    const expected = expectedCallerOf(this.#key);
     const { verify = openEd25519().verify } = this.#sources;
     const offered = offer.subarray(0, AGREEMENT_KEY_BYTES);
     const message = vouchStatement(cluster, offerDigest(offered, digestOf));

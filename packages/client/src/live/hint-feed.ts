@@ -42,7 +42,7 @@ interface HintFeedOptions {
   readonly name: Digest;
   readonly links: Pick<ReadLinks, "start">;
   readonly timing: Timing;
-  /** Verifies the replica's offer of pushes. Null if there is no valid one, as from a replica up to 0.8.0. */
+  /** Verifies the replica's offer of pushes. Null if there is no valid one. */
   agree(offer: Uint8Array): FeedKey | null;
   /** Whether this feed should carry the outcomes. */
   wantsOutcomes(): boolean;

@@ -57,7 +57,7 @@ export interface ReplyVouches {
 export interface VerifiedReply {
   /** The key that has signed the request. */
   readonly client: Digest;
-  /** The request's client session and digest, from feature level 5. */
+  /** The request's client session and digest. Absent in a reply to a request without a session. */
   readonly request?: { readonly session: string; readonly digest: Digest } | undefined;
   readonly timestamp: number;
   readonly seq: SequenceNumber;

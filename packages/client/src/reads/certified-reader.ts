@@ -150,7 +150,7 @@ export class CertifiedReader {
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
     this.#links = new ReadLinks(
       { preamble: cluster, key: signer, pool, timing },
-      client ?? drawClientId(this.#cluster, signer),
+      client ?? drawClientId(signer),
     );
     this.#proofs = new EpochVerifiers(cluster, proofs);
     this.#proofs.enter(this.#cluster);
@@ -172,10 +172,10 @@ export class CertifiedReader {
     });
   }
 
-  /** Opens the links again under another id, and repeats the pending reads. */
-  reconnectAs(client: ClientId): void {
+  /** Opens the links again, and repeats the pending reads. */
+  reconnect(): void {
     for (const { stop } of this.#pendingReads) stop();
-    this.#links.close(client);
+    this.#links.close();
     for (const { start } of this.#pendingReads) start(this.#firstReplica);
   }
 

@@ -43,7 +43,7 @@ interface ReadLinkParts {
 export class ReadLinks {
   readonly #preamble: Preamble;
   readonly #key: ClientKey;
-  #client: ClientId;
+  readonly #client: ClientId;
   readonly #pool: LinkSource;
   readonly #links = new Map<ReplicaId, Link>();
   /** For each replica whose link is down, the reason. */
@@ -97,8 +97,7 @@ export class ReadLinks {
   }
 
   /** Closes all links. A later poll opens them again, under the id `client`. */
-  close(client: ClientId = this.#client): void {
-    this.#client = client;
+  close(): void {
     this.#idleTimer?.stop();
     for (const link of this.#links.values()) link.close();
     this.#links.clear();

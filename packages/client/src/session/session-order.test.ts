@@ -1,12 +1,11 @@
-import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 import { DeadlineError } from "../client-errors.ts";
 
 /** A session that has had its first reply, and may therefore have several requests in flight. */
-function begin(namesPredecessors = true, wallMillis?: () => number): SessionStage {
-  const stage = new SessionStage(3, { namesPredecessors }, wallMillis);
+function begin(wallMillis?: () => number): SessionStage {
+  const stage = new SessionStage(3, {}, wallMillis);
   stage.begin(0);
   stage.submit(0);
   stage.reply(0, stage.cluster.proven(stage.takeRequest()));
@@ -53,22 +52,11 @@ test("requests that no caller waits for are not repeated, and not named", () => 
 
 test("a call waits for a predecessor that is too old to be named", () => {
   let millis = 1_000;
-  const stage = begin(true, () => millis);
+  const stage = begin(() => millis);
   const first = call(stage);
   millis += 9_000;
   stage.submit(2);
   expect(stage.takeRequests()).toEqual([]);
   stage.reply(0, stage.cluster.proven(first.request));
   expect(stage.takeRequest()).toMatchObject({ predecessor: 0, operations: [Uint8Array.of(2)] });
-});
-
-test("below level 4, no predecessor is named, and a request that a later one has overtaken is signed again", () => {
-  const stage = begin(false);
-  const first = call(stage);
-  const second = call(stage);
-  expect(second.request.predecessor).toBe(0);
-  stage.reply(0, stage.cluster.proven(second.request));
-  for (const from of [0, 1]) stage.reply(from, stage.cluster.refusal(first.request, RefusalCode.Superseded));
-  stage.reply(0, stage.cluster.proven(stage.takeRequest()));
-  expect(stage.outcome(first.ticket)?.ok).toBe(true);
 });

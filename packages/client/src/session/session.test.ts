@@ -437,13 +437,14 @@ test("replies to what is not under way are nothing", () => {
   expect(stage.outcome(ticket)).toBeUndefined();
 });
 
-test("a replica that forged is not looked at again for this request; the others still are", () => {
+test("a replica that forged twice is not looked at again for this request; the others still are", () => {
   const stage = new SessionStage(3);
   stage.begin(0);
   const ticket = stage.submit(1);
   const good = stage.cluster.proven(stage.takeRequest());
   stage.reply(0, { ...good, aggregate: new Uint8Array(48) });
   expect(stage.reports).toEqual([{ replica: 0, misbehaviour: "bad-certificate" }]);
+  stage.reply(0, { ...good, aggregate: new Uint8Array(48).fill(1) });
   stage.reply(0, good);
   expect(stage.outcome(ticket)).toBeUndefined();
   stage.reply(1, good);

@@ -1,6 +1,6 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
-import { hasSession, isUserSession } from "@destiny/core/wire/clients/client-id";
+import { isUserSession } from "@destiny/core/wire/clients/client-id";
 import type { Notice } from "@destiny/core/wire/clients/client-link";
 import { type PlainReply, type ProvenReply, RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { ClosedError, SupersededError } from "../client-errors.ts";
@@ -103,13 +103,11 @@ export class Session {
 
   /**
    * Ends this session and returns one for a later epoch. Only the submissions carry over, because replica ids
-   * may change. The driver closes the old links, then starts the new session. The signer may change only
-   * while no request is in flight.
+   * may change. The driver closes the old links, then starts the new session.
    */
-  follow(options: SessionOptions, signer: RequestSigner = this.#signer): Session {
+  follow(options: SessionOptions): Session {
     this.#closed = true;
-    if (signer !== this.#signer) this.#submissions.dropReservation();
-    return new Session(options, signer, this.#port, this);
+    return new Session(options, this.#signer, this.#port, this);
   }
 
   /** Asks to move to this coordinator, if the protocol allows that. Requests in flight are still answered. */
@@ -135,10 +133,6 @@ export class Session {
       : !isCoordinatorBack;
     const needsAll = this.#options.plainReplies || needsOthers;
     return needsAll || replica === (this.coordinator ?? replica) || !this.#links.isDown(replica);
-  }
-
-  get hasBudgets(): boolean {
-    return this.#options.hasBudgets === true && hasSession(this.#signer.client);
   }
 
   describeLinks(): string {
@@ -184,7 +178,6 @@ export class Session {
     this.#sender.onNotice(replica, notice);
     this.#permits.onNotice(replica, notice, now);
     if (moveTo !== undefined && replica === this.coordinator) this.#moves.preferences.advised(moveTo, now);
-    this.#signer.reservation?.pass(latest);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
     if (latest >= this.#signer.timestamps.upcoming) this.#links.dialAll();
@@ -204,7 +197,6 @@ export class Session {
   receive(replica: ReplicaId, reply: Reply, now: Micros): void {
     if (this.#closed) return;
     const submission = this.#submissions.byTimestamp(reply.timestamp);
-    this.#signer.reservation?.pass(reply.timestamp);
     if (reply.client !== this.#signer.client) this.#port.report(replica, Misbehaviour.NotForUs);
     else if (reply.type === "refusal" && reply.code === RefusalCode.NoHome)
       this.#onNoHome(replica, reply.away);
@@ -247,20 +239,15 @@ export class Session {
       if (reply.code === RefusalCode.NotCoordinator) return this.#onHint(replica, reply.coordinator, now);
       return this.#refusals.onRefusal(replica, reply, submission);
     }
-    // Another connection with this key may have claimed the same range. The other replicas then refuse this claim.
-    if (!submission.matches(reply))
-      return submission.isClaim
-        ? this.#sender.dispute(submission)
-        : this.#port.report(replica, Misbehaviour.WrongResult);
+    if (!submission.matches(reply)) return this.#port.report(replica, Misbehaviour.WrongResult);
     submission.hasReply = true;
-    if (reply.type === "proven")
-      startVerification({ from: replica, reply, submission }, this.#port, this.#options);
+    if (reply.type === "proven") startVerification({ from: replica, reply, submission }, this.#port);
     else if (countPlainReply({ from: replica, reply, submission }, this.#port, this.#options))
       this.#onAgreedReply(submission, reply, now);
   }
 
   #onAgreedReply(submission: Submission, reply: PlainReply, now: Micros): void {
-    const waits = this.#options.provesAgain === true && this.#awaitedProofs.keep(submission, reply, now);
+    const waits = !this.#options.plainReplies && this.#awaitedProofs.keep(submission, reply, now);
     if (!waits) this.#acceptReply(submission, reply, null, now);
     else if (submission.proofsUnderWay === 0) this.#sender.askForProof(submission);
   }
@@ -305,9 +292,7 @@ export class Session {
   }
 
   #signAndSend(now: Micros): void {
-    const { isDraining = false } = this.#options;
-    if (isDraining && !this.#submissions.underWay) this.#port.drained?.();
-    if (isDraining || this.#sender.isPaused || this.#moves.isDraining) return this.#permits.want(0, now);
+    if (this.#sender.isPaused || this.#moves.isDraining) return this.#permits.want(0, now);
     for (const submission of this.#submissions.admit(this.#signer, this.#permits, now)) {
       // The coordinator's own permit ends the search for another gate.
       if (submission.heldMicros > 0 && this.#submissions.isOldest(submission)) this.#moves.endSearch(now);

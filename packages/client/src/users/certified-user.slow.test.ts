@@ -172,7 +172,7 @@ describe("a client", () => {
         else send({ type: "welcome", replica: fake.id, coordinator: fake.id });
       };
     }
-    const cluster = { ...scripted.description(fakes.map(({ address }) => address)), featureLevel: 7 };
+    const cluster = scripted.description(fakes.map(({ address }) => address));
     const open = async (options: Partial<ConnectOptions> = {}) => {
       const usual = {
         cluster,
@@ -218,11 +218,11 @@ describe("a client", () => {
     expect([sent.length > 1, new Set(sent).size]).toEqual([true, 1]);
   });
 
-  test.each([7, 8])("leaves no call waiting after an earlier-dated replacement: level %i", async (level) => {
+  test("leaves no call waiting after an earlier-dated replacement", async () => {
     const texts = [await certify(), await certify()];
     const { issuedAt } = (await fetchRegistration(texts[0] as string, owner)).certificate;
     let reason: UserRefusal | undefined;
-    const { open, fakes, cluster } = await replicas(() => reason);
+    const { open, fakes } = await replicas(() => reason);
     for (const fake of fakes) {
       const { script } = fake;
       // A replica answers so if a request names a later certificate than the registered one.
@@ -237,18 +237,16 @@ describe("a client", () => {
       reason = undefined;
       return texts.pop() as string;
     };
-    const client = await open({ certificate, cluster: { ...cluster, featureLevel: level } });
+    const client = await open({ certificate });
     reason = "replaced-issuer";
     const call = client.submit(Uint8Array.of(1), { deadlineMillis: 4_000 });
-    if (level === 7) await call;
-    else await expect(call).rejects.toMatchObject({ reason: "replaced-issuer", sent: true });
+    await expect(call).rejects.toMatchObject({ reason: "replaced-issuer", sent: true });
     await client.submit(Uint8Array.of(2));
   });
 
-  test("does not connect if a new certificate is refused too, or below feature level 7", async () => {
-    const { open, cluster } = await replicas(() => "other-issuer");
+  test("does not connect if a new certificate is refused too", async () => {
+    const { open } = await replicas(() => "other-issuer");
     await expect(open()).rejects.toMatchObject({ reason: "other-issuer" });
-    await expect(open({ cluster: { ...cluster, featureLevel: 6 } })).rejects.toThrow(/destiny upgrade/);
   });
 
   test("does not take the refusal of another user on a shared connection for its own", async () => {

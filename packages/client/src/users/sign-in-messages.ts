@@ -19,7 +19,7 @@ export interface SignInRequests {
 /** The answer to `open`: for each header its file key in hexadecimal, or "forbidden" or "invalid". */
 export interface FileKeys {
   readonly fileKeys: readonly string[];
-  /** The places whose "invalid" means that the gateway's key is outdated. Pages of 0.8.0 know no third word. */
+  /** The places whose "invalid" means that the gateway's key is outdated. */
   readonly outdated?: readonly number[];
 }
 

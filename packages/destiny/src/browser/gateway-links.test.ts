@@ -30,6 +30,7 @@ import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { GatewayLinks } from "./gateway-links.ts";
 
 const cluster = new ScriptedCluster(3);
+const signHello = (): Uint8Array => Uint8Array.of(2);
 const client = "c".repeat(32);
 const asked = { client, timestamp: 1, operations: [Uint8Array.of(7)] };
 const servers: Server[] = [];
@@ -76,7 +77,7 @@ async function openGateway() {
 function openLinks(gateways: readonly string[]) {
   const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn() };
   const links = new GatewayLinks(gateways);
-  const link = links.open(0, { client, hello: Uint8Array.of(1), events });
+  const link = links.open(0, { client, hello: Uint8Array.of(1), signHello, events });
   return { events, link, links };
 }
 
@@ -210,7 +211,7 @@ test("the events of each link go to the user that opened it", async () => {
   const links = new GatewayLinks([gateway.url]);
   const opened = [0, 1].map((replica) => {
     const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn() };
-    return { events, link: links.open(replica, { client, hello: Uint8Array.of(1), events }) };
+    return { events, link: links.open(replica, { client, hello: Uint8Array.of(1), signHello, events }) };
   });
   await eventually(() => expect(gateway.streams).toHaveLength(1));
   gateway.say(0, { type: "welcome", replica: 0, coordinator: 0 });
@@ -229,7 +230,12 @@ test("a page follows the epoch that a gateway names only by a handover that hold
   const gateway = await openGateway();
   const epochs = new EpochFollower(describeEpoch(0, FIRST_KEYS));
   const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn() };
-  const link = new GatewayLinks([gateway.url], epochs).open(0, { client, hello: Uint8Array.of(1), events });
+  const link = new GatewayLinks([gateway.url], epochs).open(0, {
+    client,
+    hello: Uint8Array.of(1),
+    signHello,
+    events,
+  });
   await eventually(() => expect(gateway.streams).toHaveLength(1));
   const keys = new EpochKeys("second");
   const announce = (certifiers: EpochKeys): void => {
@@ -252,7 +258,7 @@ test("a read's answer from a gateway in a later epoch than the client's arrives 
   const gateway = await openGateway();
   const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn(), read: vi.fn() };
   const links = new GatewayLinks([gateway.url], new EpochFollower(cluster.description([])));
-  const link = links.open(0, { client, hello: Uint8Array.of(1), events });
+  const link = links.open(0, { client, hello: Uint8Array.of(1), signHello, events });
   await eventually(() => expect(gateway.streams).toHaveLength(1));
   const outcome = { question: Uint8Array.of(1), answer: Uint8Array.of(2), certificate: Uint8Array.of(3) };
   for (const epoch of [0, 1]) {
@@ -270,7 +276,9 @@ test("a page ends the relay and the link that it no longer needs, and follows th
   const second = await openGateway();
   const links = new GatewayLinks([first.url, second.url]);
   const events = { up: vi.fn(), down: vi.fn(), message: vi.fn(), notice: vi.fn() };
-  const [kept, ...spare] = [0, 1, 2].map((id) => links.open(id, { client, hello: Uint8Array.of(1), events }));
+  const [kept, ...spare] = [0, 1, 2].map((id) =>
+    links.open(id, { client, hello: Uint8Array.of(1), signHello, events }),
+  );
   await eventually(() => expect([...first.streams, ...second.streams]).toHaveLength(2));
   first.say(PACE, "3600000");
   first.say(0, { type: "welcome", replica: 0, coordinator: 0 });
@@ -335,7 +343,7 @@ test("further links do not make a page try a failed gateway more often", async (
   const { events, links } = openLinks(["http://gateway.invalid"]);
   for (let replica = 1; replica < 10; replica += 1) {
     await vi.advanceTimersByTimeAsync(1_000);
-    links.open(replica, { client, hello: Uint8Array.of(1), events });
+    links.open(replica, { client, hello: Uint8Array.of(1), signHello, events });
   }
   fetch.mockClear();
   await vi.advanceTimersByTimeAsync(25_000);

@@ -3,6 +3,7 @@ import {
   ClosedError,
   CursorTooOldError,
   DeadlineError,
+  OldClusterError,
   OverloadedError,
   ReadRefusedError,
   RefusedError,
@@ -81,12 +82,17 @@ export function httpErrorOf(error: unknown): HttpError | undefined {
       `Too many commands wait, and this one had no effect: ${error.message}.`,
       { "Retry-After": String(Math.ceil(error.retryAfterMillis / 1000)) },
     );
+  return httpErrorOfRejection(error);
+}
+
+function httpErrorOfRejection(error: unknown): HttpError | undefined {
   if (error instanceof ClosedError)
     return new HttpError(
       503,
       "stopping",
       "The gateway is stopping. The command may have executed, or may yet.",
     );
+  if (error instanceof OldClusterError) return new HttpError(501, "unsupported", toSentence(error.message));
   if (error instanceof SupersededError) return new HttpError(500, "superseded", error.message);
   if (error instanceof RefusedError) return httpErrorOfRefusal(error);
   return error instanceof UserRefusedError ? httpErrorOfUser(error) : httpErrorOfRead(error);

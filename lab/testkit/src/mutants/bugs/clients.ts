@@ -28,20 +28,6 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "Uint8Array.from(draw(SESSION_BYTES))",
     replace: "new Uint8Array(SESSION_BYTES).fill(1)",
   },
-  "session-no-reservation": {
-    ...OWN_ANSWER,
-    title: "reserves no timestamps below feature level 5",
-    file: "packages/client/src/calls/session-options.ts",
-    find: "hasNewKey ? {}",
-    replace: "true ? {}",
-  },
-  "session-claims-not-random": {
-    ...OWN_ANSWER,
-    title: "claims every range with the same requests, so two connections reserve one range",
-    file: "packages/client/src/session/requests/released/reservation.ts",
-    find: "new Array(count + 1)",
-    replace: "new Array(1)",
-  },
   "session-evicted-without-floor": {
     ...SESSIONS,
     title: "evicts a session without raising its identity's floor, so its requests execute again",

@@ -90,10 +90,8 @@ export class BundleSender {
     this.#missingKeys = new MissingHostKeys(pool, client.timing);
   }
 
-  /** Whether the members' keys are known. A user also needs vouches that cover its certificate. */
+  /** Whether the members' keys are known. */
   get canVerify(): boolean {
-    const { cluster, key } = this.client;
-    if (key.user !== undefined && expectedCallerOf(cluster, key) === undefined) return false;
     return this.#hostKeys !== undefined;
   }
 
@@ -107,7 +105,7 @@ export class BundleSender {
     const { timing, coordinator } = this.client;
     const { signatures, links } = this.#epoch ?? this.#enterEpoch();
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
-    const expected = expectedCallerOf(signatures.cluster, this.client.key);
+    const expected = expectedCallerOf(this.client.key);
     const request = encodeBundle({
       epoch: signatures.cluster.epoch ?? 0,
       nonce,

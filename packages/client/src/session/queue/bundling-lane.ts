@@ -117,7 +117,7 @@ export class BundlingLane extends Lane<OperationCall> {
     if (!this.#isDue || this.#budgets.awaitsReturns) return undefined;
     const calls = this.#nextCalls(bytesMax);
     if (calls.length === 0) return undefined;
-    const budget = this.#budgets.budgetFor(calls, !this.takers.isSpread && this.takers.haveBudgets);
+    const budget = this.#budgets.budgetFor(calls, !this.takers.isSpread);
     if (budget === null || !this.#hasRoomForResults(calls, budget !== undefined)) return undefined;
     return { calls, budget };
   }
@@ -166,7 +166,7 @@ export class BundlingLane extends Lane<OperationCall> {
   /** The calls of the next bundle. Rejects the calls before them that ask for a receipt in vain. */
   #nextCalls(bytesMax: number): readonly OperationCall[] {
     const estimates =
-      this.#name === "commands" && this.takers.haveBudgets
+      this.#name === "commands"
         ? {
             callsMax: this.#count.max,
             expectedBytesOf: (call: OperationCall) => this.results.expectedBytesOf(call),

@@ -21,8 +21,6 @@ export interface Taker {
   readonly session: {
     /** Whether the link to the coordinator is up. */
     readonly isLinked: boolean;
-    /** Whether a request may have a budget for its results. */
-    readonly hasBudgets?: boolean;
     /** Takes and sends bundles while there is room, and sets the timer for the queue's next deadline. */
     advance(now: Micros): void;
     /** Names the coordinator and the reachable replicas, for the error of a late call. */
@@ -66,11 +64,6 @@ export class Takers {
     const inFlight = linked.reduce((sum, { bytesInFlight }) => sum + bytesInFlight, 0);
     const share = Math.max(BATCH_BYTES_MIN, inFlight / (BUNDLES_EACH * linked.length));
     return Math.min(share, ...linked.map(({ window }) => window.bundleBytes));
-  }
-
-  get haveBudgets(): boolean {
-    if (!this.isSpread) return this.first.session.hasBudgets === true;
-    return this.all.every(({ session }) => session.hasBudgets);
   }
 
   mayTakeCommands(taker: Taker): boolean {

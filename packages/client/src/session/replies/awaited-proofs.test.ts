@@ -5,8 +5,8 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { Calls } from "../../calls/calls.ts";
 
 /** One request with two calls. The first has 30 s and may want a proof, and the second has 10 s. */
-async function send(needsProof: boolean, provesAgain = true) {
-  const stage = new SessionStage(3, { provesAgain });
+async function send(needsProof: boolean, plainReplies = false) {
+  const stage = new SessionStage(3, { plainReplies });
   const clock = vi.spyOn(REAL_TIMING, "runningMillis").mockImplementation(() => stage.now / 1_000);
   onTestFinished(() => clock.mockRestore());
   stage.begin(0);
@@ -58,8 +58,8 @@ test.each([true, false])(
   },
 );
 
-test("no call waits for replicas that do not prove a reply again", async () => {
-  const { agree, hasProof } = await send(true, false);
+test("no call waits for a proof in a cluster with plain replies", async () => {
+  const { agree, hasProof } = await send(true, true);
   agree();
   expect(await hasProof).toBe(false);
 });

@@ -4,16 +4,16 @@ import { DeadlineError, describeRefusal, RefusedError, SupersededError } from ".
 
 /**
  * The error for a refusal on which enough replicas agree. An expired request has an unknown outcome, like one
- * that timed out. `isSent` is false if the error goes to a call whose own request was not sent.
+ * that timed out.
  */
-export function errorOfRefusal(code: RefusalCode, replicas: readonly ReplicaId[], isSent = true): Error {
+export function errorOfRefusal(code: RefusalCode, replicas: readonly ReplicaId[]): Error {
   if (code === RefusalCode.Expired) return new DeadlineError(describeRefusal(code), true);
   // Only `Malformed` is about the request itself. Other refusals are about a replica's present state, and a
   // request that was sent can execute after that state has changed, as when its key is added again.
-  const mayHaveExecuted = isSent && code !== RefusalCode.Malformed;
+  const mayHaveExecuted = code !== RefusalCode.Malformed;
   if (code !== RefusalCode.TimestampUsed)
     return new RefusedError(code, replicas, describeRefusal(code), mayHaveExecuted);
   return new SupersededError(
-    "later requests of this client have executed, perhaps this one too: its reply is not kept. Below feature level 5, the usual cause is another process with the same key",
+    "later requests of this client have executed, perhaps this one too: its reply is not kept",
   );
 }

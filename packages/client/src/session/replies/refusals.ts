@@ -1,6 +1,6 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { hasSession } from "@destiny/core/wire/clients/client-id";
-import { isStale, type Refusal, RefusalCode } from "@destiny/core/wire/clients/reply";
+import { type Refusal, RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { PastTimestamps } from "../requests/past-timestamps.ts";
 import type { Submission } from "../requests/submission.ts";
 import type { RequestSender, SessionParts } from "../sending/request-sender.ts";
@@ -29,11 +29,9 @@ export class Refusals {
     // Anybody can send a forged request with this client's key and timestamp, so a refusal for a bad
     // signature says nothing about the genuine request.
     if (code === RefusalCode.BadSignature) return sender.dispute(submission);
-    if (isStale(code)) submissions.dropReservation();
-    if (isStale(code) && submission.isClaim) return this.leapOver(submission.timestamp);
     if (this.#neverExecutes(submission, code)) return submissions.skip(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
-    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing, !submission.isClaim) });
+    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
   }
 
   /**
@@ -50,13 +48,13 @@ export class Refusals {
    * Whether a correct replica's refusal proves that a request has not executed and never will, so that
    * signing the same operations with a new timestamp executes them at most once. `TimestampUsed` proves this
    * only for the last request that we signed: if that request had executed, it would be the client's latest,
-   * for which replicas send the reply or `Expired`. With a shared key or a cloned session, the
+   * for which replicas send the reply or `Expired`. With a cloned session, the
    * refusal may concern another request.
    */
   #neverExecutes(submission: Submission, code: RefusalCode): boolean {
     if (code === RefusalCode.Superseded) return true;
     const { signer, submissions } = this.#parts;
-    const isSoleSender = signer.reservation === undefined && !hasSession(signer.client);
+    const isSoleSender = !hasSession(signer.client);
     return code === RefusalCode.TimestampUsed && isSoleSender && submissions.isYoungest(submission);
   }
 

@@ -19,9 +19,8 @@ interface Received<R> {
 export function startVerification(
   { from, reply, submission }: Received<ProvenReply>,
   port: SessionPort,
-  { provesAgain = false }: SessionOptions,
 ): void {
-  if (!submission.admitProof(from, reply.aggregate, provesAgain)) return;
+  if (!submission.admitProof(from, reply.aggregate)) return;
   const root = rootOfReply(reply, digestOf);
   if (root === null) return port.report(from, Misbehaviour.BadCertificate);
   submission.proofsUnderWay += 1;

@@ -8,7 +8,6 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { assignStatement, type Preamble, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Ed25519Key } from "@destiny/crypto/signatures/ed25519";
-import { Reservation } from "./released/reservation.ts";
 import type { Timestamps } from "./timestamps.ts";
 
 /**
@@ -23,32 +22,19 @@ export function signRequest(
   return Request.create(fields, digestOf, (digest) => key.sign(requestStatement(preamble, digest)));
 }
 
-/**
- * How a connection keeps its requests apart from those of other connections with its key: by a random session
- * from feature level 5, and below that level by reserved timestamps. A key that no other connection has ever
- * had needs neither.
- */
-export interface Separation {
-  readonly session?: Uint8Array;
-  /** The randomness for a {@link Reservation}. */
-  readonly randomBytes?: (length: number) => Uint8Array;
-}
-
 /** Signs a client's requests and assignment requests, with strictly increasing timestamps and nonces. */
 export class RequestSigner {
   readonly client: ClientId;
-  readonly reservation: Reservation | undefined;
   readonly #preamble: Preamble;
   readonly #key: Ed25519Key;
   readonly timestamps: Timestamps;
-  /** Set for a user's session. Is asked for each request, because certificates and feature levels change. */
-  expected: (() => ExpectedCaller | undefined) | undefined;
+  /** Set for a user's session. Is asked for each request, because certificates are renewed. */
+  expected: (() => ExpectedCaller) | undefined;
 
-  constructor(preamble: Preamble, key: Ed25519Key, timestamps: Timestamps, separation: Separation = {}) {
-    const { session, randomBytes } = separation;
+  /** The session keeps a connection's requests apart from others of its key. Only simulated clients have none. */
+  constructor(preamble: Preamble, key: Ed25519Key, timestamps: Timestamps, session?: Uint8Array) {
     const identity = toDigest(key.publicKey);
     this.client = session === undefined ? identity : clientIdOf(identity, session);
-    this.reservation = randomBytes && new Reservation(timestamps, randomBytes);
     this.#preamble = preamble;
     this.#key = key;
     this.timestamps = timestamps;
@@ -57,7 +43,7 @@ export class RequestSigner {
   request(operations: readonly Uint8Array[], budget?: ResultBudget): Request {
     const fields = {
       client: this.client,
-      timestamp: (this.reservation ?? this.timestamps).next(),
+      timestamp: this.timestamps.next(),
       operations,
       budget,
       expected: this.expected?.(),
@@ -71,7 +57,7 @@ export class RequestSigner {
     operations: readonly Uint8Array[],
     budget?: ResultBudget,
   ): Request | null {
-    const timestamp = (this.reservation ?? this.timestamps).next();
+    const timestamp = this.timestamps.next();
     if (timestamp - predecessor > PREDECESSOR_DISTANCE_MAX) return null;
     return signRequest(
       { client: this.client, timestamp, predecessor, operations, budget, expected: this.expected?.() },
@@ -83,7 +69,6 @@ export class RequestSigner {
   /** Signs a request to assign this client to `coordinator` (DQBFT 3.2.6). */
   assign(coordinator: ReplicaId): AssignRequest {
     const nonce = this.timestamps.next();
-    this.reservation?.pass(nonce);
     const signature = this.#key.sign(
       assignStatement(this.#preamble, coordinator, nonce, sessionOf(this.client)),
     );

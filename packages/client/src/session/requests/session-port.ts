@@ -40,11 +40,6 @@ export interface SessionPort {
   addLineage?(reply: VerifiedReply): VerifiedReply;
   /** Calls {@link Session.tick} at this time or soon after. Only the latest call counts. */
   wake(at: Micros): void;
-  /**
-   * Reports that a session with the option `isDraining` has no request in flight. It may be called
-   * repeatedly.
-   */
-  drained?(): void;
   /** Reports that a replica sent a message that no correct replica would send. */
   report(replica: ReplicaId, misbehaviour: Misbehaviour): void;
 }
@@ -58,22 +53,6 @@ export interface SessionOptions {
    * Whether every replica replies without a certificate. If so, the session dials all replicas at the start.
    */
   readonly plainReplies: boolean;
-  /**
-   * Whether each request names the previous one that is in flight, which needs feature level 4; false by
-   * default.
-   */
-  readonly namesPredecessors?: boolean;
-  /** Whether the cluster takes budgets for results, which needs feature level 6; false by default. */
-  readonly hasBudgets?: boolean;
-  /** Whether replicas make any lost proof again, which needs feature level 7; false by default. */
-  readonly provesAgain?: boolean;
-  /** Whether this operation may exceed the usual size if it is alone in its request; false by default. */
-  readonly mayBeLarge?: (operation: Uint8Array) => boolean;
-  /**
-   * Whether the session signs no further request, because the client will continue under another id; false by
-   * default.
-   */
-  readonly isDraining?: boolean;
   /** The replica that is asked first for this client's coordinator. */
   readonly firstReplica: ReplicaId;
   /** Whether the client leaves a working coordinator if another one is faster. */

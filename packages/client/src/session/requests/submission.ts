@@ -1,5 +1,4 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { OperationKind } from "@destiny/core/service/interface/operation";
 import { hasSession } from "@destiny/core/wire/clients/client-id";
 import { encodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import {
@@ -29,8 +28,6 @@ interface BundledCall {
  * the replicas' responses to that request.
  */
 export class Submission {
-  /** Whether this is a claim of a `Reservation`, which has no caller. */
-  readonly isClaim: boolean;
   readonly operations: readonly Uint8Array[];
   readonly deadline: Micros;
   /** The calls whose operations share this request. */
@@ -80,8 +77,7 @@ export class Submission {
   #plainReplyDigests: Map<ReplicaId, Digest> | null = null;
   #admittedProofs: { readonly from: ReplicaId; readonly aggregate: Uint8Array }[] = [];
 
-  constructor(operations: readonly Uint8Array[], deadline: Micros, isClaim = false) {
-    this.isClaim = isClaim;
+  constructor(operations: readonly Uint8Array[], deadline: Micros) {
     this.operations = operations;
     this.deadline = deadline;
     for (const operation of operations) this.bytes += operation.length;
@@ -153,18 +149,12 @@ export class Submission {
   }
 
   /**
-   * Returns whether to verify a proof from this replica. Only the first proof from each replica is verified,
-   * which bounds the work that forged proofs cause. If replicas prove the reply again, as they always do for a
-   * receipt, a second one is allowed: a correct replica may first forward a faulty collector's forgery.
+   * Returns whether to verify a proof from this replica. Only two different proofs from each replica are verified,
+   * which bounds the work that forged proofs cause. A correct replica may first forward a faulty collector's forgery.
    */
-  admitProof(from: ReplicaId, aggregate: Uint8Array, provesAgain: boolean): boolean {
+  admitProof(from: ReplicaId, aggregate: Uint8Array): boolean {
     const [first, second] = this.#admittedProofs.filter((proof) => proof.from === from);
-    if (first !== undefined) {
-      const allowsTwo = provesAgain
-        ? !sameBytes(first.aggregate, aggregate)
-        : this.operations.some(([kind]) => kind === OperationKind.Receipt);
-      if (!allowsTwo || second !== undefined) return false;
-    }
+    if (second !== undefined || (first !== undefined && sameBytes(first.aggregate, aggregate))) return false;
     this.#admittedProofs.push({ from, aggregate });
     return true;
   }

@@ -10,7 +10,7 @@ const LEAP_TICKS_MAX = 2 ** 32;
  * Generates a client's timestamps and nonces, which increase strictly, also across restarts, without stored
  * state. They follow the wall clock in ticks of 1/64 ms. A restarted client can repeat old values only if the
  * previous process was further ahead of the clock than the restart took, or if the clock was set back.
- * Replicas then report the latest used timestamp ({@link pass}). Older replicas only refuse the request, and
+ * Replicas then report the latest used timestamp ({@link pass}). If too few report it,
  * the client skips ahead with {@link leap}. The clock counts until the year 2100, and 48 bits last beyond
  * that.
  */
@@ -46,13 +46,6 @@ export class Timestamps {
     this.#lastTimestamp = this.upcoming;
     invariant(this.#lastTimestamp <= COUNTER_MAX, "a client with no timestamps left signs nothing");
     return this.#lastTimestamp;
-  }
-
-  /** Uses up the next `size` timestamps that begin at a multiple of `size`, and returns the first of them. */
-  takeRange(size: number): number {
-    const start = Math.min(Math.ceil(this.upcoming / size) * size, COUNTER_MAX + 1 - size);
-    this.#lastTimestamp = start + size - 1;
-    return start;
   }
 
   /**

@@ -41,7 +41,7 @@ export class Links {
     return this.#connections.get(replica);
   }
 
-  /** The replica's last report of its queue; undefined if the link carries no inquiries. */
+  /** The replica's last report of its queue; undefined until it sends one on this connection. */
   report(replica: ReplicaId): QueueReport | undefined {
     return this.#reports.get(replica);
   }
@@ -70,7 +70,6 @@ export class Links {
     this.#expectedAt = Number.POSITIVE_INFINITY;
   }
 
-  /** The replica may return with another version. */
   #forget(replica: ReplicaId): void {
     this.#connections.delete(replica);
     this.#reports.delete(replica);

@@ -115,7 +115,7 @@ export class Permits {
   onNotice(from: ReplicaId, { uploadWait, queue }: Notice, now: Micros): void {
     const { coordination, submissions } = this.#parts;
     const ask = this.#asks.get(from);
-    // Returning the standing permit spares this client the reports that libraries up to version 0.7.0 need.
+    // Returning the standing permit also spares this client the unasked reports of replicas of 0.9.0.
     const isWithdrawn = queue?.isContended && !this.#isContended && from === coordination.coordinator;
     if (isWithdrawn && ask === undefined && submissions.underWay) this.#send(from, 0, false);
     if (ask === undefined || uploadWait === undefined || ask.wait === 0) return;

@@ -23,8 +23,8 @@ export interface SessionParts {
 
 /**
  * Sends each request once on a connection. While the reply is missing, it asks about the request by its digest, at
- * intervals that double. A replica gets a request again only if it says that it lacks the request, or if it takes
- * no inquiries, as before version 0.5.0.
+ * intervals that double. A replica gets a request again only if it says that it lacks the request, or if it has
+ * not reported its queue.
  */
 export class RequestSender {
   /** Whether the oldest request needs the other replicas too. Only this class changes it. */

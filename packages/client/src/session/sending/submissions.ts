@@ -1,4 +1,5 @@
 import type { Micros } from "@destiny/core/kernel/ids";
+import { isEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import { BUNDLE_BYTES_MAX, REQUEST_OVERHEAD_BYTES, type Request } from "@destiny/core/wire/clients/request";
 import { LIMITS } from "@destiny/core/wire/limits";
@@ -7,7 +8,6 @@ import type { VerifiedReply } from "../../proofs/verified-reply.ts";
 import { lateError } from "../queue/backlog.ts";
 import type { CallQueue } from "../queue/call-queue.ts";
 import type { Taker } from "../queue/takers.ts";
-import { Claims } from "../requests/released/claims.ts";
 import type { RequestSigner } from "../requests/request-signer.ts";
 import { SendWindow } from "../requests/send-window.ts";
 import type { SessionOptions, Settlement } from "../requests/session-port.ts";
@@ -20,19 +20,15 @@ interface Permit {
   want(bytes: number, now: Micros): void;
 }
 
-type Options = Pick<
-  SessionOptions,
-  "pipeline" | "distantPipeline" | "epoch" | "namesPredecessors" | "mayBeLarge"
->;
+type Options = Pick<SessionOptions, "pipeline" | "distantPipeline" | "epoch">;
 
 /**
  * Takes bundles from the client's queue while the pipeline and the window have room, and holds them until
  * they settle.
  *
  * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and
- * replicas never execute a timestamp below one that has executed. From feature level 4, each request also
- * names the previous one in flight, so that replicas skip none. Below that level, a skipped request is signed
- * again, and may then execute after later ones (docs/adr/client-sessions.md).
+ * replicas never execute a timestamp below one that has executed. Each request also names the previous one
+ * in flight, so that replicas skip none (docs/adr/client-sessions.md).
  */
 export class Submissions implements Taker {
   session: Taker["session"];
@@ -48,12 +44,6 @@ export class Submissions implements Taker {
   /** The number of submissions in flight whose requests the replicas have skipped. */
   #skippedCount = 0;
   #hasHadReply = false;
-  readonly #claims = new Claims({
-    oldestQueued: () => this.#unsigned.values().next().value,
-    isUnderWay: () => this.underWay,
-    remove: (claim) => this.#remove(claim),
-    settle: (call, settlement) => this.settle(call, settlement),
-  });
 
   constructor(options: Options, queue: CallQueue, session: Taker["session"]) {
     this.#options = options;
@@ -120,7 +110,7 @@ export class Submissions implements Taker {
   }
 
   flawOf(operations: readonly Uint8Array[]): Error | null {
-    const flaw = flawOf(operations, this.#options);
+    const flaw = flawOf(operations);
     return flaw === null ? null : new RefusedError(RefusalCode.Malformed, [], flaw);
   }
 
@@ -136,16 +126,12 @@ export class Submissions implements Taker {
   admit(signer: RequestSigner, permit: Permit, now: Micros): Submission[] {
     const admitted: Submission[] = [];
     this.#takeNext(permit, now);
-    const claims = signer.reservation && this.#claims.update(signer.reservation, now);
     // The loop also visits the submissions that are taken while it runs.
-    for (const submission of claims ?? this.#unsigned) {
-      if (submission.message === null) {
-        const maySign = submission.bytes <= this.#room() && signer.reservation?.hasTimestamp(now) !== false;
-        const request = maySign && this.#sign(signer, submission);
-        if (!request) break;
-        this.#putInFlight(submission, request, now);
-        admitted.push(submission);
-      }
+    for (const submission of this.#unsigned) {
+      const request = submission.bytes <= this.#room() && this.#sign(signer, submission);
+      if (!request) break;
+      this.#putInFlight(submission, request, now);
+      admitted.push(submission);
       this.#takeNext(permit, now);
     }
     return admitted;
@@ -178,19 +164,13 @@ export class Submissions implements Taker {
     this.#signed.set(submission.timestamp, submission);
   }
 
-  /** Gives up the reserved range of timestamps, if there is one, with its unanswered claims. */
-  dropReservation(): void {
-    this.#claims.drop();
-  }
-
   /**
    * Returns null if the newest request in flight is too old to be named. The submission then waits for that
    * request.
    */
   #sign(signer: RequestSigner, { operations, budget }: Submission): Request | null {
     let newest = 0;
-    if (this.#options.namesPredecessors === true)
-      for (const timestamp of this.#signed.keys()) newest = timestamp;
+    for (const timestamp of this.#signed.keys()) newest = timestamp;
     return newest === 0
       ? signer.request(operations, budget)
       : signer.requestAfter(newest, operations, budget);
@@ -222,8 +202,7 @@ export class Submissions implements Taker {
   settle(submission: Submission, settlement: Settlement): void {
     this.#remove(submission);
     this.#hasHadReply ||= settlement.ok;
-    if (submission.isClaim) this.#claims.settle(submission, settlement);
-    else this.#queue.settle(submission, settlement);
+    this.#queue.settle(submission, settlement);
   }
 
   /**
@@ -251,7 +230,6 @@ export class Submissions implements Taker {
 
   /** Rejects the session's submissions. A queue's first session also rejects the calls that wait there. */
   rejectAll(error: (isSent: boolean) => Error): void {
-    this.dropReservation();
     for (const submission of this.#all())
       this.settle(submission, { ok: false, error: error(submission.message !== null) });
     if (this.#queue.takers.first === this) this.#queue.rejectWaiting(() => error(false));
@@ -278,14 +256,14 @@ export class Submissions implements Taker {
     const [oldest] = this.#signed.values();
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const { pipeline, distantPipeline = pipeline } = this.#options;
-    const places = this.#hasHadReply || oldest.isClaim ? Math.min(this.window.places, distantPipeline) : 1;
+    const places = this.#hasHadReply ? Math.min(this.window.places, distantPipeline) : 1;
     if (this.#skippedCount > 0 || this.#signedCount - oldest.place >= places) return -1;
     return this.#signedBytes < this.window.bytes ? Number.POSITIVE_INFINITY : SHORT_BYTES_MAX;
   }
 }
 
 /** Returns the reason why these operations cannot form a request, or null if they can. */
-function flawOf(operations: readonly Uint8Array[], { mayBeLarge }: Options): string | null {
+function flawOf(operations: readonly Uint8Array[]): string | null {
   if (operations.length === 0) return "a request without operations";
   const { requestCommandsMax, operationBytesMax, requestBytesMax } = LIMITS;
   if (operations.length > requestCommandsMax)
@@ -293,10 +271,9 @@ function flawOf(operations: readonly Uint8Array[], { mayBeLarge }: Options): str
   let size = REQUEST_OVERHEAD_BYTES;
   for (const operation of operations) {
     if (operation.length > operationBytesMax)
-      return flawOfLarge(operation, operations.length === 1 && mayBeLarge?.(operation) === true);
+      return flawOfLarge(operation, operations.length === 1 && isEtcdRequest(operation.subarray(1)));
     size += 4 + operation.length;
   }
-  // Both sizes include a session, so the operations have the same room at every level.
   return size > BUNDLE_BYTES_MAX ? `a request has at most ${requestBytesMax} bytes` : null;
 }
 
