@@ -7,6 +7,8 @@ export interface CopyData {
   readonly mark: string;
   /** The URL from which Destiny's packages are found. */
   readonly home: string;
+  /** Paths of Destiny that a stored version may import, each with the name that has its exports now. */
+  readonly movedImports: ReadonlyMap<string, string>;
   /** The only element is 1 while the copy loads. */
   readonly isLoading: Int32Array;
   /** By path: the source as an ES module, and where the imports lead. */
@@ -32,7 +34,8 @@ export const resolve: ResolveHook = (name, context, nextResolve) => {
   const path = importer.imports[`import ${name}`];
   const query = /\?[^#]*/.exec(name)?.[0] ?? "";
   if (path !== undefined) return { url: pathToFileURL(path).href + query + copy.mark, shortCircuit: true };
-  return nextResolve(name, /^@?destiny(\/|$)/.test(name) ? { ...context, parentURL: copy.home } : context);
+  if (!/^@?destiny(\/|$)/.test(name)) return nextResolve(name, context);
+  return nextResolve(copy.movedImports.get(name) ?? name, { ...context, parentURL: copy.home });
 };
 
 /** For `module.register`: gives Node the sources of the copy. @public */

@@ -3,8 +3,13 @@ import { dirname, relative } from "node:path";
 
 const ENDINGS = [".ts", ".mts", ".js", ".mjs", "/index.ts", "/index.js"];
 
+const INTERNAL_ADVICE =
+  'Import from "destiny" and its subpaths, because the paths of @destiny/… are internal. ' +
+  "If a cluster of an earlier release runs this program, first run destiny migrate --check on its folder";
+
 /** Node's messages for usual mistakes with imports, each with advice that is made of the message's groups. */
 const MISTAKES: readonly (readonly [RegExp, (first: string, second: string) => string | undefined])[] = [
+  [/Cannot find (?:package|module) '[^']*(?:@destiny\/|\/packages\/core\/dist\/)/, () => INTERNAL_ADVICE],
   [/(?:Cannot find module|Directory import) '(.+?)' .*?imported from (.+)/, adviceForFile],
   [/module '(.+?)' does not provide an export named '(.+?)'/, adviceForExport],
   [

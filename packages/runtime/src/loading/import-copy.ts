@@ -19,6 +19,9 @@ const LOADER = Module as unknown as {
   readonly _cache: Readonly<Record<string, Module>>;
 };
 
+/** An approved program contains its earlier versions for good, and nobody can edit their imports. */
+const MOVED_IMPORTS = new Map([["@destiny/core/service/define-service", "destiny"]]);
+
 /**
  * Imports a program from its recorded modules, whatever the files contain now, and returns the entry's
  * exports. The modules keep their paths. Destiny's packages are those of the program `home`. `served` ends
@@ -34,7 +37,13 @@ export async function importCopy(
   const sources = modules.map(
     (each) => [each.path, { imports: each.imports, source: esSourceOf(each, mark) }] as const,
   );
-  const data: CopyData = { mark, isLoading, home: pathToFileURL(home).href, modules: new Map(sources) };
+  const data: CopyData = {
+    mark,
+    isLoading,
+    home: pathToFileURL(home).href,
+    modules: new Map(sources),
+    movedImports: MOVED_IMPORTS,
+  };
   registerQuietly(compiledUrlOf(`copy-hooks.js${mark}`), { data });
 
   const copy = new CopiedModules(modules, mark, home);
@@ -44,10 +53,9 @@ export async function importCopy(
     // A `require` that `createRequire` has made for the copy can be recognised only by the time of its first call.
     if (isLoading[0] === 1 && importer && LOADER._cache[importer.filename] !== importer)
       copy.importers.add(importer);
-    const loadFor = (module?: Module): unknown => original.call(Module, name, module, ...rest);
-    return importer && copy.importers.has(importer)
-      ? copy.require(importer, name, loadFor)
-      : loadFor(importer);
+    if (!(importer && copy.importers.has(importer))) return original.call(Module, name, importer, ...rest);
+    const moved = MOVED_IMPORTS.get(name) ?? name;
+    return copy.require(importer, name, (module) => original.call(Module, moved, module, ...rest));
   };
   Reflect.set(globalThis, Symbol.for(mark), copy);
   try {

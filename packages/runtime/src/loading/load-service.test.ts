@@ -39,3 +39,8 @@ test("a program that is not there is named, with what to do", async () => {
     /gone\.js.*is missing: name it with --program/,
   );
 });
+
+test("a program that imports a removed path of Destiny is told what to do", async () => {
+  const path = moduleOf("g.mjs", 'import "@destiny/core/service/define-service";');
+  await expect(loadService(path)).rejects.toThrow(/Import from "destiny".*destiny migrate --check/);
+});

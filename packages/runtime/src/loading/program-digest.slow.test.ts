@@ -7,6 +7,7 @@ import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
 import { expect, onTestFinished, test } from "vitest";
 import { flawOfPlace } from "../execution/placed-service.ts";
 import { noteModules } from "../placement/module-sources.ts";
+import { lineInRealm } from "../placement/placement.ts";
 import { STORE_PROGRAM } from "../program/program.ts";
 import { digestOfModules } from "../program/version-file/modules-digest.ts";
 import { outlineOf } from "../program/version-file/outline.ts";
@@ -14,6 +15,7 @@ import { versionDigestOf } from "../program/version-file/version-digest.ts";
 import { decodeVersion, encodeVersion } from "../program/version-file/version-file.ts";
 import { loadCopy, saveCopy } from "../upgrades/approval/program-copy.ts";
 import { inspectProgram, modulesOf } from "../upgrades/approval/program-files.ts";
+import { importVersion } from "./load-service.ts";
 import { digestOfProgram } from "./program-digest.ts";
 import { compiledUrlOf, traceProgram } from "./program-trace.ts";
 
@@ -192,3 +194,20 @@ test("a program that holds a lock has the digest of its first run", () => {
   const digest = digestOfProgram(join(folder, "shop.mjs"));
   expect(String(execFileSync(process.execPath, ["inspect.mjs"], { cwd: folder }))).toBe(`${digest}\n`);
 });
+
+test.each([
+  ["shop.mjs", null, 'import { defineService } from "@destiny/core/service/define-service"; export default'],
+  [
+    "shop.cjs",
+    [],
+    'const { defineService } = require("@destiny/core/service/define-service"); module.exports =',
+  ],
+])(
+  "a stored %s that imports a removed path of Destiny loads, also in the realm",
+  async (name, exports, top) => {
+    const content = `${top} defineService({ name: "shop", initial: () => ({}), commands: {} });`;
+    const modules = [{ path: `/stored/${name}`, content, exports, imports: {} }];
+    expect((await importVersion(modules)).name).toBe("shop");
+    expect(lineInRealm(() => modules)?.[0]?.name).toBe("shop");
+  },
+);

@@ -17,8 +17,8 @@ export const OWN_PACKAGES: string = resolve(
 );
 
 /**
- * The digest by which a change names a program at feature level 4: SHA-256, in hex, over the module and the
- * local files that it imports, directly or not. Installed packages are left out, and so are imports whose
+ * The digest of a program's sources, which saved edits and stored epochs may name: SHA-256, in hex, over the module
+ * and the local files that it imports, directly or not. Installed packages are left out, and so are imports whose
  * name is computed. The program's place, a byte order mark and the kind of line ends have no effect. Runs
  * none of the program's code. Throws {@link ConfigurationError} if a file cannot be read.
  */

@@ -173,8 +173,8 @@ if (mode === "follow") await follow();
 if (mode === "run" || mode === "prepare") await load();
 
 /**
- * The names in all that looks like a call of `require`, also in comments. A change of feature level 5 or 6 does not
- * list its modules, so an approval that runs nothing can only guess them.
+ * The names in all that looks like a call of `require`, also in comments. A change that keeps the program in force
+ * does not list its modules, so an approval that runs nothing can only guess them.
  */
 function literalRequiresIn(source: string): string[] {
   return [...source.matchAll(/\brequire\((["'])(.+?)\1\)/g)].map(([, , name = ""]) => name);

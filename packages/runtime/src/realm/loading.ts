@@ -94,7 +94,5 @@ export function readOnce({ readings }: Loading, key: string, read: () => unknown
   }
   const value = readings.get(key);
   if (value instanceof Error) throw value;
-  // A module may change what it gets.
-  if (Array.isArray(value)) return [...value];
-  return Buffer.isBuffer(value) ? Buffer.from(value) : value;
+  return value;
 }

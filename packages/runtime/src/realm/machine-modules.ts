@@ -1,24 +1,10 @@
-import type { Resource } from "@destiny/core/service/interface/resources";
-import { checkUse, fixedNodeEnv, guardResources, OTHER_TRAPS } from "../determinism/guard/resource-guard.ts";
-import { currentLoading, readOnce, refuseAction, refuseInOwnFile } from "./loading.ts";
+// The guarded copies of `os` and `process`, from which a realm makes what its service finds of the machine.
+import os from "node:os";
+import { fixedNodeEnv, guardResources, OTHER_TRAPS } from "../determinism/guard/resource-guard.ts";
+import { currentLoading, readOnce, refuseInOwnFile } from "./loading.ts";
 
 type Members = Record<string, unknown>;
 type AnyFunction = (...args: unknown[]) => unknown;
-
-/** The modules of Node that reach a replica's machine. */
-export const MACHINE_MODULES: ReadonlyMap<string, Resource> = new Map([
-  ...["fs", "fs/promises", "v8"].map((name) => [name, "files"] as const),
-  ["os", "environment"],
-  ...["child_process", "worker_threads"].map((name) => [name, "processes"] as const),
-  ...["net", "tls", "http", "https", "dgram", "dns", "dns/promises"].map(
-    (name) => [name, "network"] as const,
-  ),
-]);
-const PURE =
-  /^(net\.(isIP|BlockList|SocketAddress)|v8\.(de)?serialize|http\.validate|process\.(hrtime|uptime))/;
-const READS = /^(fs\.(access|exists|l?stat|readdir|readFile|realpath)Sync|os\.(?!set)|process\.(cwd|get.id))/;
-/** The first run of the program in the process has registered its listeners already. */
-const LISTENS = ["on", "once", "off", "addListener", "removeListener", "setMaxListeners", "emitWarning"];
 
 let guards: Map<object, Members> | undefined;
 
@@ -32,32 +18,38 @@ function guardsOf(owner: object): Members {
   return guards.get(owner) ?? {};
 }
 
-/** A copy of one of the {@link MACHINE_MODULES}, whose functions follow the rules for calls and for loading. */
-export function machineModule(name: string): Members {
-  const resource = MACHINE_MODULES.get(name);
-  const copy = guardedCopy(process.getBuiltinModule(name) as Members, name.replace("/", "."), resource);
-  if (MACHINE_MODULES.has(`${name}/promises`)) copy["promises"] = machineModule(`${name}/promises`);
-  return copy;
+/** A function without arguments that reads the machine. All loadings of a program get the same result. */
+function guardedRead(owner: object, name: string): () => unknown {
+  const read = guardsOf(owner)[name] as () => unknown;
+  return () => {
+    const loading = currentLoading();
+    return loading === undefined ? read() : readOnce(loading, name, read);
+  };
+}
+
+/** The functions of `node:os`. */
+export function osFunctions(): Members {
+  return Object.fromEntries(Object.keys(guardsOf(os)).map((name) => [name, guardedRead(os, name)]));
 }
 
 /** The realm's `process`, without `nextTick`. */
 export function processObject(): Members {
-  const copy = guardedCopy(process, "process");
-  const hrtime = Object.assign(() => [0, 0], { bigint: () => 0n });
-  const listeners = Object.fromEntries(LISTENS.map((name) => [name, () => copy]));
-  const { argv, execArgv, title } = process;
-  return Object.assign(copy, listeners, {
+  const { version, versions, platform, arch, pid, argv, execArgv } = process;
+  return {
+    version,
+    versions,
+    platform,
+    arch,
+    pid,
     argv: [...argv],
     execArgv: [...execArgv],
-    title,
-    hrtime,
+    cwd: guardedRead(process, "cwd"),
+    hrtime: Object.assign(() => [0, 0], { bigint: () => 0n }),
     uptime: () => 0,
     env: environment(),
     stdout: quietWhileLoading(process.stdout),
     stderr: quietWhileLoading(process.stderr),
-    report: guardedCopy(process.report, "process.report"),
-    [Symbol.toStringTag]: "process",
-  });
+  };
 }
 
 let isMuted = false;
@@ -94,48 +86,6 @@ export function quietWhileLoading(output: object): object {
     };
   };
   return new Proxy(output, { get });
-}
-
-function guardedCopy(original: object, prefix: string, resource?: Resource): Members {
-  const copy: Members = {};
-  for (const [name, described] of Object.entries(Object.getOwnPropertyDescriptors(original))) {
-    // Other getters warn that they are deprecated, or open the standard input.
-    const value: unknown = /^([A-Z][a-z]|opendir)/.test(name) ? Reflect.get(original, name) : described.value;
-    const guarded = guardsOf(original)[name];
-    copy[name] =
-      typeof value === "function"
-        ? guardedFunction(
-            (guarded ?? value) as AnyFunction,
-            `${prefix}.${name}`,
-            guarded ? undefined : resource,
-          )
-        : value;
-  }
-  return copy;
-}
-
-/** With `resource`, the function has no guard yet. Its result may be a socket, whose methods have none either. */
-function guardedFunction(original: AnyFunction, name: string, resource: Resource | undefined): AnyFunction {
-  if (PURE.test(name)) return original;
-  const check = (): void => {
-    if (currentLoading() !== undefined) refuseAction(`${name}()`);
-    if (resource !== undefined) checkUse(resource, `${name}()`);
-  };
-  function apply(target: AnyFunction, self: unknown, args: unknown[]): unknown {
-    const loading = currentLoading();
-    const call = (): unknown => Reflect.apply(target, self, args);
-    if (loading === undefined || !READS.test(name)) {
-      check();
-      return call();
-    }
-    if (!loading.allowsEnvironment || name.startsWith("fs.")) refuseInOwnFile(`${name}()`, apply);
-    return readOnce(loading, JSON.stringify([name, args]), call);
-  }
-  const construct = (target: AnyFunction, args: unknown[], derived: AnyFunction): object => {
-    check();
-    return Reflect.construct(target, args, derived);
-  };
-  return new Proxy(original, { apply, construct });
 }
 
 /** While a program loads that is not allowed the environment, its packages find no variable but `NODE_ENV`. */

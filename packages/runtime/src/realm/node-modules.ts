@@ -1,7 +1,7 @@
 import nodeCrypto from "node:crypto";
-import { builtinModules, isBuiltin } from "node:module";
+import { present } from "@destiny/core/kernel/invariant";
 import { fixedRandom, refuseAction, refuseInOwnFile } from "./loading.ts";
-import { MACHINE_MODULES, machineModule, processObject, quietWhileLoading } from "./machine-modules.ts";
+import { osFunctions, processObject, quietWhileLoading } from "./machine-modules.ts";
 
 export type Members = Record<string, unknown>;
 
@@ -31,9 +31,10 @@ export class NodeModules {
     this.#copies = new Map<string, Members>([
       ["console", quietWhileLoading(console) as never],
       ["crypto", cryptoModule()],
-      ["module", { createRequire: requireAt, builtinModules, isBuiltin, syncBuiltinESMExports() {} }],
+      ["module", { createRequire: requireAt, syncBuiltinESMExports() {} }],
+      ["os", osFunctions()],
       ["perf_hooks", { performance }],
-      ["process", { ...processObject(), getBuiltinModule: (name: string) => this.get(name) }],
+      ["process", processObject()],
       ["timers", { ...refusing(starting), ...clearing }],
       ["timers/promises", refusing(starting)],
     ]);
@@ -51,13 +52,11 @@ export class NodeModules {
     };
   }
 
-  /** Throws for a module that a realm lacks. */
+  /** A module for Destiny's own code in the realm. */
   get(specifier: string): Members {
     const name = specifier.replace(/^node:/, "");
     if (SHARED_MODULES.test(name)) return process.getBuiltinModule(name) as Members;
-    if (MACHINE_MODULES.has(name) && !this.#copies.has(name))
-      this.#copies.set(name, Object.freeze(machineModule(name)));
-    return this.#copies.get(name) ?? refuseAction(`node:${name}`);
+    return present(this.#copies.get(name), `a copy of node:${name}`);
   }
 
   /** Called once the guard is installed, so that no module keeps a value in a copy. */

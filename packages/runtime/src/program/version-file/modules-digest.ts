@@ -5,7 +5,7 @@ import { normalContentOf, type ProgramModule } from "./program-module.ts";
 const ABSOLUTE_IMPORT = /^(import|require) (\/|file:).*/s;
 
 /**
- * The checksum of a saved program, and the digest of feature levels 5 and 6:
+ * The checksum of a saved program, and a digest by which a stored epoch may name its program:
  * SHA-256, in hex, over the content of each module and over which import leads to which module. The program's
  * place, the order of loading, a byte order mark and the kind of line ends have no effect.
  */

@@ -17,7 +17,7 @@ export interface TracedModule {
 /** A module with its bytes, as Latin-1. */
 export interface ProgramModule extends TracedModule {
   readonly content: string;
-  /** Set in the entry of a version file of 0.7.0 that contains earlier versions. No digest covers it. */
+  /** Set in the entry of a version file that contains earlier versions, and lacks the mark for separate globals. No digest covers it. */
   readonly sharesGlobals?: true;
   /** Set in a module that stands for an earlier version, and has none of its code. */
   readonly isPlaceholder?: true;

@@ -5,7 +5,7 @@ import type { ProgramModule } from "./program-module.ts";
 
 type Modules = readonly ProgramModule[];
 
-/** The digest of feature levels 5 and 6 covers this text, so it must not change. */
+/** `digestOfModules` covers this text, so it must not change. */
 const JOINING_MODULE = `import * as previous from "#previous";
 import * as current from "#current";
 const exportsOf = (all) => [all.default, ...Object.values(all), ...Object.values(all.default ?? {})];

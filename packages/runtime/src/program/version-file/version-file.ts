@@ -17,7 +17,7 @@ const VERSION_MEBIBYTES_MAX = 256;
 export const VERSION_ROOT = "/destiny-version/";
 
 const FORMAT = "destiny version 1";
-/** Marks a file whose versions are to have globals of their own. It lies among the sources, where 0.7.0 ignores it. */
+/** Marks a file whose versions are to have globals of their own. It lies among the sources. */
 const GLOBALS_MARK = "globals";
 const REMEDY = "name a file that destiny build has written";
 

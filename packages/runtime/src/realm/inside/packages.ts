@@ -76,6 +76,7 @@ const PACKAGES: Readonly<Record<string, Record<string, unknown>>> = {
     revertTo: (earlier: ServiceVersion, reversion: Partial<AnyDefinition>) =>
       define(revertedDefinition(definitions.get(earlier), reversion), earlier.contract),
   },
+  // A stored version may import these.
   "@destiny/core/service/define-service": { defineService },
   "@destiny/node/process/replica-program": {
     replicaProgram: ({ service }: { service?: unknown } = {}) => serve(service),

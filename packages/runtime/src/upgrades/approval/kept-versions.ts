@@ -3,13 +3,12 @@ import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { replaceFile } from "@destiny/system/files/replace-file";
 import type { HostLog } from "@destiny/system/host-log";
 import { sourceOf } from "../../placement/module-sources.ts";
-import { type EpochTerms, parametersOf } from "../../program/epoch-terms.ts";
+import type { EpochTerms } from "../../program/epoch-terms.ts";
 import { describeService, isSameService } from "../../program/program.ts";
 import { hasDigest } from "../../program/version-file/version-digest.ts";
 import { decodeVersion, encodeVersion, type VersionFile } from "../../program/version-file/version-file.ts";
@@ -98,7 +97,7 @@ export class KeptVersions {
    */
   keep(epoch: EpochTerms, version: ServiceVersion, isPrepared = false): void {
     const name = keptNameOf(epoch);
-    if (name === null || name === this.#lastName || !rulesOf(parametersOf(epoch)).loadedDigests) return;
+    if (name === null || name === this.#lastName) return;
     try {
       const modules = sourceOf(version)?.();
       if (modules === undefined || (name === epoch.programDigest && !hasDigest(modules, name))) return;

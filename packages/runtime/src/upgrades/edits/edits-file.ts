@@ -16,7 +16,7 @@ export interface SavedCode {
   readonly named: string | undefined;
   /** The modules outside installed packages, the entry first. */
   readonly modules: readonly ProgramModule[];
-  /** The same with the modules of packages. Absent in a file of version 0.5.0. */
+  /** The same with the modules of packages. A stored file may lack it. */
   readonly allModules?: readonly ProgramModule[];
 }
 

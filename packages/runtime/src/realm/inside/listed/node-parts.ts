@@ -1,5 +1,5 @@
 // The globals and modules of Node that a service has (docs/adr/service-realm.md).
-// All are frozen objects of the realm. A change to these lists, or to what they count, needs new rules.
+// All are frozen objects of the realm. A change to these lists, or to what they count, needs a feature level.
 import { shadowableAccessor } from "../../../determinism/built-ins/freeze-built-ins.ts";
 import { countSizeSteps } from "../../metering/meter.ts";
 import { exemptBuiltIns } from "../prices/own-functions.ts";
