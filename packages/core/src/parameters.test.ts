@@ -10,7 +10,6 @@ test.each([1, 3, 4, 5, 7])("a new cluster of %i gets the long period, and checkp
 
 test.each<[string, number, Partial<Parameters>]>([
   ["more than seven replicas", 8, {}],
-  ["a level that earlier versions can join", 3, { featureLevel: 3 }],
   ["a chosen period", 3, { checkpointPeriod: 16 }],
   ["a chosen window, which the long period need not fit", 3, { orderWindow: 128 }],
   ["a chosen window of the D-instances", 3, { disseminationWindow: 32 }],

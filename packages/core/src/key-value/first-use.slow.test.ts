@@ -102,7 +102,7 @@ test("the index is built in bounded steps between other writes, equally at all r
   expect(other.dump().filter((entry) => entry.startsWith("04"))).toEqual(store.dump());
 });
 
-test("below feature level 3 the new operations are malformed, as at a replica of an earlier version", () => {
+test("a range without an invocation is malformed", () => {
   const { service } = filled(1);
   expect(() => service.apply(range())).toThrow(MalformedOperation);
   expect(() => new KeyValue().query(range())).toThrow(MalformedOperation);

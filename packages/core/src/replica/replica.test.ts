@@ -113,9 +113,9 @@ class Stage {
   orderer!: InstantOrderer;
 
   constructor(
-    options: { soleCoordinator?: number; clientsMax?: number; pipeline?: number; featureLevel?: number } = {},
+    options: { soleCoordinator?: number; clientsMax?: number; pipeline?: number } = {},
   ) {
-    const { soleCoordinator = null, clientsMax = 10, pipeline = 4, featureLevel = 3 } = options;
+    const { soleCoordinator = null, clientsMax = 10, pipeline = 4 } = options;
     const ordering: OrderingProtocol = {
       name: "instant",
       messages: {},
@@ -131,7 +131,7 @@ class Stage {
       self: SELF,
       faults: FaultModel.hybrid(N),
       ordering,
-      parameters: defaultParameters(N, { pipeline, featureLevel }),
+      parameters: defaultParameters(N, { pipeline }),
       clientPolicy: { type: "anyone", clientsMax },
       service,
       hash: digestOf,
@@ -191,14 +191,13 @@ test("a client that had large results ordered together gets them all, though few
 });
 
 test("each refusal of a request names its reason", () => {
-  const stage = new Stage({ clientsMax: 1, featureLevel: 2 });
+  const stage = new Stage();
   const client = clientOf("a");
   expect(code(stage.submit(client, 5, "a", false))).toBe(RefusalCode.BadSignature);
   for (const timestamp of [5, 6, 7, 9, 11]) stage.submit(client, timestamp);
   expect(code(stage.submit(client, 9, "b"))).toBe(RefusalCode.TimestampUsed);
   expect(code(stage.submit(client, 8))).toBe(RefusalCode.Superseded); // It certainly never executed.
   expect(code(stage.submit(client, 5))).toBe(RefusalCode.TimestampUsed); // Executed, and its reply is forgotten.
-  expect(code(stage.submit(clientOf("b"), 1))).toBe(RefusalCode.TooManyClients);
 });
 
 test("a full client table takes new clients, and an evicted client's request does not execute again", () => {
@@ -330,7 +329,7 @@ test("lag is unknown while too few peers speak, and stays what it was from one s
 test.each([true, false])(
   "an inquiry names what the replica lacks, and gets a reply only in a session (%s)",
   (inSession) => {
-    const stage = new Stage({ soleCoordinator: SELF, featureLevel: 5 });
+    const stage = new Stage({ soleCoordinator: SELF });
     const client = clientOf("a") + (inSession ? "s".repeat(16) : "");
     const requests = [1, 2, 3].map((timestamp) =>
       Request.create(

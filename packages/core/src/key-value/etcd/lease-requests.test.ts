@@ -85,19 +85,8 @@ test("assigned ids pass over chosen ids, and those of etcd's API have a letter i
   expect(ask(store, LIST)).toMatchObject({ leases: [3, 11, 0xa, 0xc, 0xd, 0xe, 0xf, 0x1a] });
 });
 
-test("at level 4, ids count from 1, and chosen ids and pages are malformed; its leases work after a raise", () => {
-  const store = new StoreInMemory();
-  store.featureLevel = 4;
-  expect(ask(store, GRANT)).toMatchObject({ result: { lease: 1 } });
-  const keys = { type: "leaseKeys", lease: 1, from: NO_BYTES } as const;
-  for (const request of [{ ...GRANT, chosen: 7 }, put("a", -1n), compare("=", -1n), LIST, keys])
-    expect(() => ask(store, request)).toThrow(MalformedOperation);
-  store.featureLevel = 5;
-  expect(() => ask(store, { ...GRANT, chosen: 0 })).toThrow(MalformedOperation);
-  ask(store, put("a", 1));
-  store.advance(10_000);
-  expect(ask(store, about(1, "revoke"))).toMatchObject({ result: { deleted: 1 } });
-  expect(store.scheduled).toBe(0);
+test("no client can choose the id 0", () => {
+  expect(() => ask(new StoreInMemory(), { ...GRANT, chosen: 0 })).toThrow(MalformedOperation);
 });
 
 test("after a restore, a chosen id is unusable until its lease has run out", () => {

@@ -51,14 +51,10 @@ function ask(store: StoreInMemory, request: EtcdRequest, caller?: string): EtcdR
   return decodeEtcdResult(store.apply(encodeEtcdRequest(request), caller));
 }
 
-test("below feature level 4 a request is malformed, and after a raise the history begins at an unused revision", () => {
+test("if keys have changed before the first request, the history begins at an unused revision", () => {
   const store = new StoreInMemory();
-  store.featureLevel = 3;
   store.apply(encodeRequest({ type: "grant", ttlMillis: 1000 }));
   store.apply(encodePut("a", VALUE));
-  expect(() => ask(store, steps())).toThrow(MalformedOperation);
-
-  store.featureLevel = 4;
   expect(decodeEtcdResult(store.query(encodeEtcdRequest(steps()))).answer).toEqual({ type: "indexing" });
   const entries = [{ revisions: { createRevision: 2, modRevision: 2 } }];
   expect(ask(store, steps(range("a", 3)))).toMatchObject({ revision: 3, answer: { results: [{ entries }] } });
@@ -80,12 +76,9 @@ test("after a restore, revisions continue above the mark, and older revisions an
   expect(ask(store, changes(5000)).answer).toMatchObject({ changes: [{ number: 5001, revision: 5002 }] });
 });
 
-test("a skip needs level 5 and the right to all keys, and neither a lower skip nor a restore takes the revision back", () => {
+test("a skip needs the right to all keys, and neither a lower skip nor a restore takes the revision back", () => {
   const store = new StoreInMemory();
   const skip = (revision: number): number => ask(store, { type: "skip", revision }, ANN).revision;
-  store.featureLevel = 4;
-  expect(() => skip(90_000)).toThrow(MalformedOperation);
-  store.featureLevel = 5;
   expect(() => skip(2 ** 46 + 1)).toThrow(MalformedOperation);
   expect([skip(90_000), skip(7), ask(store, steps(put("a"))).revision]).toEqual([90_001, 90_002, 90_003]);
   store.restoreMark = 5_000;
@@ -125,23 +118,15 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
   expect(store.dump()).toEqual(before);
 });
 
-test.each([
-  { level: 4, count: 162 },
-  { level: 5, count: 170 },
-])(
-  "a page of sizes lists $count of 170 values of level $level, since it reads only those of level 4",
-  ({ level, count }) => {
+test("a page of sizes lists 170 large values, since it reads none of them", () => {
     const store = new StoreInMemory();
-    store.featureLevel = level;
     for (let i = 100; i < 270; i += 1) ask(store, steps(put(`${i}`, LARGE)));
-    store.featureLevel = 5;
     const revision = ask(store, steps(put("100"))).revision - 1;
     const page = { type: "page", keys: prefix(""), revision, take: 999 } as const;
-    const entries = Array(count).fill({ value: Uint8Array.of(0x90, 0xd0, 3, 0) });
+    const entries = Array(170).fill({ value: Uint8Array.of(0x90, 0xd0, 3, 0) });
     expect(ask(store, { ...page, withValues: "sizes" }).answer).toMatchObject({ results: [{ entries }] });
     expect(ask(store, { ...page, withValues: true }).answer).toMatchObject({ results: [{ count: 7 }] });
-  },
-);
+});
 
 test("a request that is cut short or above a limit, a write as a query and an expiry are malformed", () => {
   const store = new StoreInMemory();
@@ -178,9 +163,9 @@ test("a long range ends early if it can be continued, and is refused between wri
       { count: 0, next: new Uint8Array(0) },
     ],
   });
-  const before = store.dump();
-  store.featureLevel = 4;
-  expect(() => ask(store, steps(put("c"), range("")))).toThrow(/LIMIT_EXCEEDED/);
+  for (const key of "cdefgh") ask(store, steps(put(key, LARGE)));
+const before = store.dump();
+  expect(() => ask(store, steps(put("i"), range("")))).toThrow(/LIMIT_EXCEEDED/);
   expect(store.dump()).toEqual(before);
 });
 
@@ -190,8 +175,6 @@ test("puts that keep a large value are refused before a small request has copied
   const keep = (count: number) => ask(store, steps(...Array.from({ length: count }, () => put("a", null))));
   expect(keep(4).answer).toMatchObject({ succeeded: true });
   expect(() => keep(100)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1835008 bytes/);
-  store.featureLevel = 4;
-  expect(() => keep(100)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1048576 bytes/);
 });
 
 test("a count stops after the limit of visited keys", () => {
@@ -204,31 +187,13 @@ test("a count stops after the limit of visited keys", () => {
   expect(() => ask(store, { ...steps(), compare })).toThrow(/LIMIT_EXCEEDED/);
 });
 
-test("at level 4, the history drops its oldest changes at its limit, and a list of changes fits into a result", () => {
+test("a list of changes fits into a result", () => {
   const store = new StoreInMemory();
-  store.featureLevel = 4;
   ask(store, steps());
-  for (let i = 0; i < 140; i += 1) store.apply(encodePut("a", new Uint8Array(VALUE_BYTES_MAX)));
-  // 128 replaced values fill the history, from the revision 14 to the revision 141.
-  expect(ask(store, changes(12)).answer).toEqual({ type: "failed", failure: "compacted", compacted: 14 });
-  const page = store.query(encodeEtcdRequest(changes(13)));
+  for (let i = 0; i < 3; i += 1) store.apply(encodePut("a", new Uint8Array(VALUE_BYTES_MAX)));
+  const page = store.query(encodeEtcdRequest(changes(2)));
   expect(page.length).toBe(262_144);
-  expect(decodeEtcdResult(page).answer).toMatchObject({ last: 14, through: 14 });
-  expect(ask(store, steps(range("a", 13, 0))).answer).toMatchObject({ failure: "compacted" });
-  expect(ask(store, steps(range("a", 14, 0))).answer).toMatchObject({ results: [{ count: 1 }] });
-});
-
-test("at level 4, the end of a lease with very large values compacts the history, and is listed without the values", () => {
-  const store = new StoreInMemory();
-  store.featureLevel = 4;
-  ask(store, GRANT);
-  for (let i = 0; i < 17; i += 1) ask(store, steps(put(`${i}`, LARGE, 1)));
-  expect(ask(store, { type: "leases" }).answer).toEqual({ type: "leases", leases: [1] });
-  store.advance(1000);
-  expect(ask(store, { type: "leases" })).toEqual({ revision: 19, answer: { type: "leases", leases: [] } });
-  expect(ask(store, steps(range("0", 18))).answer).toMatchObject({ failure: "compacted", compacted: 19 });
-  const ended = Array.from({ length: 17 }, () => ({ revision: 19, lacksValue: true }));
-  expect(ask(store, changes(18)).answer).toMatchObject({ changes: ended });
+  expect(decodeEtcdResult(page).answer).toMatchObject({ last: 3, through: 3 });
 });
 
 test("a batch of puts leaves the same keys, history and events as single puts, also when they replace more than 4 MiB", () => {
@@ -296,16 +261,6 @@ test("a receipt shows a request and its result as plain data", () => {
   expect(describeResult(operation, new StoreInMemory().apply(operation))).toMatchObject({ revision: 2 });
 });
 
-test("at feature level 4, a key and a value above 260,000 bytes are malformed", () => {
-  const store = new StoreInMemory();
-  store.featureLevel = 4;
-  const value = new Uint8Array(ETCD_LIMITS.entryBytesMax);
-  ask(store, steps(put("a", value.subarray(1))));
-  expect(() => ask(store, steps(put("a", value)))).toThrow(MalformedOperation);
-  expect(() => ask(store, { type: "puts", puts: [{ key: VALUE, value, lease: 0 }] })).toThrow(
-    MalformedOperation,
-  );
-});
 
 test("a value of 1.5 MiB has a page of its own, in ranges at any revision and in a list of changes", () => {
   const store = new StoreInMemory();

@@ -20,8 +20,7 @@ import type { Stored } from "../results.ts";
 import { StoreDraft } from "../store-draft.ts";
 
 const ALL = intervalOfPrefix(NO_BYTES);
-const TEXT_KEYS = ["a", "a\0", "a\0\0", "a\x01", "ab", "b", "c".repeat(1000), "d", "e"];
-const KEYS = [...TEXT_KEYS, "a\xfe\0", "a\xfe\x01"];
+const KEYS = ["a", "a\0", "a\0\0", "a\x01", "ab", "b", "c".repeat(1000), "d", "e", "a\xfe\0", "a\xfe\x01"];
 const bytes = (text: string): Uint8Array => Buffer.from(text, "latin1");
 const only = (key: string): Interval => ({ start: bytes(key), end: bytes(`${key}\0`) });
 const steps = (...success: EtcdStep[]): EtcdRequest => ({
@@ -65,9 +64,7 @@ function lastOf(store: StoreInMemory, request: EtcdRequest): KeysResult {
 }
 
 function draftOf(store: StoreInMemory): StoreDraft {
-  return new StoreDraft(present(store.service.state.entries ?? undefined, "a tree"), 0, {
-    featureLevel: store.featureLevel,
-  });
+  return new StoreDraft(present(store.service.state.entries ?? undefined, "a tree"), 0, {});
 }
 
 function trim(store: StoreInMemory, compactedBytesKept: number): void {
@@ -77,7 +74,7 @@ function trim(store: StoreInMemory, compactedBytesKept: number): void {
 /** The units of work of a query. */
 function workOf(store: StoreInMemory, request: EtcdRequest): number {
   const work = { units: 0 };
-  store.service.query(encodeEtcdRequest(request), { work, featureLevel: store.featureLevel } as Invocation);
+  store.service.query(encodeEtcdRequest(request), { work} as Invocation);
   return work.units;
 }
 
@@ -151,14 +148,14 @@ class Comparison {
   compact(): void {
     this.#compacted += 1 + this.#random.below(Math.ceil((this.#revision - this.#compacted) / 2));
     ask(this.store, { type: "compact", revision: this.#compacted }, "done");
-    if (this.store.featureLevel > 4) trim(this.store, this.#random.below(2) * 50_000);
+     trim(this.store, this.#random.below(2) * 50_000);
     ask(this.store, steps(range(ALL, this.#compacted - 1)), "failed");
   }
 
   /** Continues with a new store that has only the entries of the old one. */
   snapshot(): void {
-    const { tree, featureLevel, restoreMark } = this.store;
-    this.store = Object.assign(new StoreInMemory(), { featureLevel, restoreMark });
+    const { tree, restoreMark } = this.store;
+    this.store = Object.assign(new StoreInMemory(), { restoreMark });
     for (const { key, value } of tree.entries()) this.store.tree.put(key, value);
   }
 
@@ -190,7 +187,7 @@ class Comparison {
   }
 
   #key(): string {
-    return KEYS[this.#random.below((this.store.featureLevel > 4 ? KEYS : TEXT_KEYS).length)] as string;
+    return KEYS[this.#random.below(KEYS.length)] as string;
   }
 
   #interval(): Interval {
@@ -204,14 +201,13 @@ class Comparison {
 }
 
 test.each(testSeeds([1, 2]))(
-  "old reads and watches agree with a model across a raise, compactions, snapshots and a restore (seed %i)",
+  "old reads and watches agree with a model across compactions, snapshots and a restore (seed %i)",
   (seed) => {
     const pair = new Comparison(seed);
     for (let round = 0; round < 14; round += 1) {
-      pair.store.featureLevel = round < 3 * (seed % 2) ? 4 : 5;
       if (round === 11) pair.restore();
       for (let i = 0; i < 25; i += 1) {
-        if (i % 8 === 0 && pair.store.featureLevel > 4) pair.watch();
+        if (i % 8 === 0 ) pair.watch();
         pair.read();
         pair.write();
       }

@@ -17,7 +17,7 @@ function move(valid: boolean | null): AssignRequest {
 }
 
 function judge(value: Value, view = HOME_VIEW): Verdict {
-  return judgeContribution({ view, value }, N, { hash, parameters: {} });
+  return judgeContribution({ view, value }, N, hash);
 }
 
 /** The same bytes, as they come from elsewhere. */

@@ -48,7 +48,6 @@ class Stage {
       clientPolicy?: ClientPolicy;
       partitioned?: boolean;
       explainsFailures?: boolean;
-      featureLevel?: number;
     } = {},
   ) {
     const { clientPolicy = { type: "anyone", clientsMax: 100 }, partitioned = true } = options;
@@ -78,7 +77,7 @@ class Stage {
       hash: digestOf,
       service,
       explainsFailures: options.explainsFailures,
-      parameters: defaultParameters(N, { pipeline: 4, featureLevel: options.featureLevel ?? 1 }),
+      parameters: defaultParameters(N, { pipeline: 4 }),
       push: () => {},
     });
     this.executor = executor;
@@ -137,7 +136,7 @@ test("the commands of a request execute in order, once, and its reply is kept wi
 });
 
 test("a request of reads has a provable reply at every replica, keeps no result, and is refused when it comes again", () => {
-  const stage = new Stage({ featureLevel: 5 });
+  const stage = new Stage();
   const b = client("b", 1);
   const reads = request(b, 1, [READ, 1], [READ, 2]);
   const execution = stage.run(1, reads);
@@ -150,12 +149,10 @@ test("a request of reads has a provable reply at every replica, keeps no result,
   expect(answerAgain(reads, { clients, time: stage.time } as never)).toBe(RefusalCode.TimestampUsed);
 });
 
-test("a read keeps its result beside a command, and is malformed at feature level 4", () => {
-  const newer = new Stage({ featureLevel: 5 });
-  const older = new Stage({ featureLevel: 4 });
-  newer.run(0, request(a, 1, [READ, 1], [COMMAND, 2]));
-  older.run(0, request(a, 1, [READ, 1]));
-  expect([newer.outcomes(a, 1), older.outcomes(a, 1)]).toEqual([[[7], [2]], [OutcomeCode.Malformed]]);
+test("a read keeps its result beside a command", () => {
+  const stage = new Stage();
+  stage.run(0, request(a, 1, [READ, 1], [COMMAND, 2]));
+  expect(stage.outcomes(a, 1)).toEqual([[7], [2]]);
 });
 
 test("a request executes once, in whatever entries it comes again", () => {
@@ -204,7 +201,7 @@ test("a request of a client that is not admitted has no effect", () => {
 
 test("of an auditor that is no client, only the requests of an export execute", () => {
   const history = { isClosed: true, trustedReaders: new Set([a]) };
-  const stage = new Stage({ featureLevel: 6, clientPolicy: { type: "list", clients: new Set(), history } });
+  const stage = new Stage({  clientPolicy: { type: "list", clients: new Set(), history } });
   const checkpoint = [254];
   const barrier = [255];
   for (const operations of [[[COMMAND, 1]], [[QUERY]], [barrier, [COMMAND, 1]], [[...barrier, 1]]])
@@ -214,13 +211,6 @@ test("of an auditor that is no client, only the requests of an export execute", 
   expect([stage.asked, stage.executor.checkpointRequests]).toEqual([[], 1]);
 });
 
-test("where anyone may submit, newcomers have none while the client table is full", () => {
-  const stage = new Stage({ clientPolicy: { type: "anyone", clientsMax: 1 } });
-  stage.run(0, request(a, 1, [COMMAND, 1]));
-  stage.run(0, request(client("b"), 1, [COMMAND, 2]));
-  stage.run(0, request(a, 2, [COMMAND, 3]));
-  expect(stage.asked).toEqual(["apply 1", "apply 3"]);
-});
 
 test("a service that throws fails that command alone, and says no more than why", () => {
   const stage = new Stage();
@@ -281,7 +271,7 @@ function successor(of: string, predecessor: number, timestamp: number): Request 
 }
 
 test("a request is skipped until its predecessor has executed, and can then be ordered again", () => {
-  const stage = new Stage({ featureLevel: 4 });
+  const stage = new Stage();
   const first = request(client("a"), 5, [COMMAND, 5]);
   const second = successor(client("a"), 5, 7);
   expect(stage.run(0, second)).toBeNull();
@@ -289,23 +279,11 @@ test("a request is skipped until its predecessor has executed, and can then be o
   expect(stage.asked).toEqual(["apply 5", "apply 7"]);
 });
 
-test("below level 4, a batch that names a predecessor is a no-op, as in versions that cannot decode the batch", () => {
-  const stage = new Stage({ featureLevel: 3 });
-  expect(stage.run(0, request(client("a"), 5, [COMMAND, 5]), successor(client("a"), 5, 7))).toBeNull();
-});
-
-test.each([
-  [5, ["apply 1", "apply 2"]],
-  [4, []],
-])(
-  "at feature level %i, two sessions of a listed key with equal timestamps execute %j",
-  (featureLevel, asked) => {
-    const clientPolicy = { type: "list", clients: new Set([a]) } as const;
-    const stage = new Stage({ featureLevel, clientPolicy, partitioned: false });
+test("two sessions of a listed key execute with equal timestamps", () => {
+    const stage = new Stage({ clientPolicy: { type: "list", clients: new Set([a]) }, partitioned: false });
     const senders = [a + "1".repeat(16), a + "2".repeat(16), client("b") + "3".repeat(16)];
     const requests = senders.map((sender, index) => request(sender, 1, [COMMAND, index + 1]));
     stage.run(0, ...requests);
     stage.run(0, ...requests);
-    expect(stage.asked).toEqual(asked);
-  },
-);
+    expect(stage.asked).toEqual(["apply 1", "apply 2"]);
+});

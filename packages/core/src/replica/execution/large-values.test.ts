@@ -36,7 +36,7 @@ function requestOf(client: string, sizes: readonly number[], timestamp = 1): Req
 
 /** Runs one request. Returns "ok", "alone" or the code for each operation. */
 function run(service: Service, ...operations: Uint8Array[]): unknown[] {
-  const options = { service, hash: digestOf, explainsFailures: true, parameters: { featureLevel: 5 } };
+  const options = { service, hash: digestOf, explainsFailures: true };
   const occasion = { caller: KEY, origin: KEY, isScheduled: false, seq: 1, entry: 0, time: 1 };
   const results: Uint8Array[] = [];
   new OperationRunner(options).run(operations, occasion, results);
@@ -58,12 +58,9 @@ test.each([
   expect(isWellFormedBatch(Value.of(bytes, digestOf), digestOf)).toBe(expected);
 });
 
-test("a proposal with a large operation is accepted from feature level 5", () => {
+test("a proposal with a large operation is accepted", () => {
   const batch = encodeBatch([requestOf(SESSION, [largeBytesMax])], digestOf);
-  const verdicts = [4, 5].map((featureLevel) =>
-    judgeBatch(batch, { hash: digestOf, parameters: { featureLevel } }),
-  );
-  expect(verdicts).toEqual([Verdict.Fault, Verdict.Accept]);
+  expect(judgeBatch(batch, digestOf)).toBe(Verdict.Accept);
 });
 
 test("a batch ends before a request that would overflow it, and keeps the client's order", () => {
@@ -111,12 +108,3 @@ test("another service keeps the usual limits of operations and results", () => {
   expect(run(service, new Uint8Array(operationBytesMax + 1))).toEqual([OutcomeCode.Malformed]);
 });
 
-test("a service's entry above 524,278 bytes is refused below feature level 5", () => {
-  const putAt = (featureLevel: number, bytes: number): boolean => {
-    const parts = { clients: new ClientTable(3, 8), epoch: new PagedMap(), service: new PagedMap() };
-    new TreeForm(new HotNodes(digestOf, new MemoryNodes()), { ...parts, rules: rulesOf({ featureLevel }) });
-    return parts.service.put("a", new Uint8Array(bytes - 1));
-  };
-  expect([putAt(4, 524_278), putAt(5, 524_279)]).toEqual([false, false]);
-  expect(() => putAt(4, 524_279)).toThrow("an entry must fit into a page");
-});

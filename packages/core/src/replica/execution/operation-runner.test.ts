@@ -38,7 +38,6 @@ class Stage {
       },
       hash: (bytes) => hash("sha256", bytes, "binary"),
       explainsFailures: true,
-      parameters: { featureLevel: 3 },
       events: { append: ({ type }) => void this.effects.push(type) },
       schedule: {
         lastNumber: 0,

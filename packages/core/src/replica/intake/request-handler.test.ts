@@ -44,7 +44,7 @@ class Stage {
   isMoving = true;
   now = 0;
 
-  constructor(sole: number | null = 0, featureLevel = 4, isGated = false) {
+  constructor(sole: number | null = 0,  isGated = false) {
     this.sole = sole;
     const stage = this;
     const { time, turns } = createExecutionState({
@@ -53,7 +53,7 @@ class Stage {
       service: new KeyValue(),
       replies: "proven",
       faults: FaultModel.hybrid(3),
-      parameters: defaultParameters(3, { featureLevel }),
+      parameters: defaultParameters(3),
       clientPolicy: { type: "anyone", clientsMax: 1 },
       isPartitioned: () => false,
       push: () => {},
@@ -90,7 +90,6 @@ class Stage {
         pipeline: 4,
         intakeBytesMax: isGated ? 2 ** 24 : 4096,
         batchBytes: 1000,
-        featureLevel,
       }),
       clients: this.clients,
       executor: {
@@ -351,14 +350,6 @@ test("a replica's own request is no predecessor", () => {
   expect(stage.replies).toMatchObject([{ code: RefusalCode.Busy }]);
 });
 
-test("below level 4, a request that names a predecessor is malformed", () => {
-  const stage = new Stage(SELF, 3);
-  stage.execute(alice, 5);
-  stage.handler.submit(successor(5, 7));
-  stage.handler.onForward(2, new Forward(successor(5, 7)));
-  expect(stage.replies).toMatchObject([{ code: RefusalCode.Malformed }]);
-  expect([stage.batch(), stage.reported]).toEqual([[], [2]]);
-});
 
 test.each([
   [false, [3]],
@@ -366,7 +357,7 @@ test.each([
 ])(
   "a request without a place waits for an execution; if its client is leaving (%s), the next batch is %j",
   (leaves, batch) => {
-    const stage = new Stage(null, 4, true);
+    const stage = new Stage(null, true);
     const client = clientOf("b", SELF);
     for (const timestamp of [1, 2, 3]) stage.handler.submit(request(client, timestamp, 100_000));
     expect([stage.batch(), stage.batch(), stage.batch()]).toEqual([[1], [2], []]);
@@ -377,7 +368,7 @@ test.each([
 );
 
 test("the waiting requests of a client that has moved away through another replica take no places", () => {
-  const stage = new Stage(null, 4, true);
+  const stage = new Stage(null, true);
   const client = clientOf("b", SELF);
   for (const timestamp of [1, 2, 3, 4]) stage.handler.submit(request(client, timestamp, 100_000));
   expect([stage.batch(), stage.batch(), stage.batch()]).toEqual([[1], [2], []]);
@@ -392,7 +383,7 @@ test.each([
   ["waits to be ordered", true],
   ["was dropped, because its client has too many", false],
 ])("an assignment that %s is late: %s", (_, isMoving) => {
-  const stage = new Stage(null, 4, true);
+  const stage = new Stage(null, true);
   const { handler } = stage;
   const { places } = handler.gate.report();
   handler.gate.ask(alice, 100);

@@ -36,7 +36,7 @@ const probe = defineService({
   },
 });
 
-function stageOf(service: Service = probe.create(), featureLevel = 4) {
+function stageOf(service: Service = probe.create()) {
   const effects: Effect[] = [];
   const options = {
     self: 0,
@@ -44,7 +44,7 @@ function stageOf(service: Service = probe.create(), featureLevel = 4) {
     hash,
     service,
     explainsFailures: true,
-    parameters: defaultParameters(3, { featureLevel }),
+    parameters: defaultParameters(3),
     clientPolicy: { type: "list", clients: new Set([CALLER]) },
     replies: "proven",
     epoch: { number: 1, slotsBefore: SLOTS_BEFORE, administrators: { keys: [], threshold: 1 } },
@@ -135,11 +135,9 @@ test("a result above the limit is refused", () => {
   expect(deliver()[0]?.outcome).toEqual({ ok: false, code: OutcomeCode.ResultTooLarge });
 });
 
-test("the client policy holds, and below feature level 3 only the store answers from its state", () => {
+test("the client policy holds", () => {
   const { queries } = stageOf();
   expect([queries.admits(CALLER), queries.admits("x".repeat(32))]).toEqual([true, false]);
-  expect(stageOf(probe.create(), 2).queries.admits(CALLER)).toBe(false);
-  expect(stageOf(new KeyValue(), 1).queries.admits(CALLER)).toBe(true);
 });
 
 test("a query waits for its entry, in slots that count from the genesis", () => {
@@ -167,7 +165,7 @@ test("no query is answered during a state transfer, or after the end of the epoc
   expect(deliver()).toEqual([]);
 });
 
-test("a poll gets the last executed entry, but only from feature level 4 and until the epoch ends", () => {
+test("a poll gets the last executed entry, until the epoch ends", () => {
   const { queries, effects, state } = stageOf();
   const poll = new Poll({ askerRun: 5, serial: 6 });
   queries.onExecuted({ seq: 11, entry: 1 });
@@ -175,5 +173,4 @@ test("a poll gets the last executed entry, but only from feature level 4 and unt
   Object.defineProperty(state.epoch, "hasEnded", { value: true });
   queries.unanimous?.receive(2, poll);
   expect(effects).toMatchObject([{ to: 2, message: { askerRun: 5, serial: 6, run: 1, seq: 11, entry: 1 } }]);
-  expect(stageOf(new KeyValue(), 3).queries.unanimous).toBeUndefined();
 });

@@ -9,11 +9,10 @@ import { Disagreement } from "../base/disagreement.ts";
 import { ResultComparison } from "./result-comparison.ts";
 
 /** Replica 0 of 7, with f = 2, after it has executed some slots. */
-function open(slots: number, mayAsk = true) {
+function open(slots: number) {
   const effects: Effect[] = [];
   const comparison = new ResultComparison({
     faults: FaultModel.byzantine(7),
-    mayAsk,
     slotsBefore: 0,
     executed: () => slots,
     port: new Port({ push: (effect) => void effects.push(effect) }, ROOT),
@@ -44,13 +43,11 @@ test("f peers that agree with a wrong result do not hide it", () => {
   expect(() => answer(5, 1, 8)).toThrow(Disagreement);
 });
 
-test("false shares of f peers stop no replica, and cause at most one immediate question", () => {
+test("false shares stop no replica, and cause at most one immediate question", () => {
   const share = new ExecSig({ seq: 1, entry: 0, root: "b".repeat(32), share: new Uint8Array(0) });
-  for (const mayAsk of [true, false]) {
-    const { comparison, sent } = open(1, mayAsk);
-    for (const liar of [1, 2, 1, 2]) comparison.onOtherRoot(liar, share);
-    expect(sent()).toHaveLength(Number(mayAsk));
-  }
+  const { comparison, sent } = open(1);
+for (let count = 0; count < 4; count += 1) comparison.onOtherRoot(share);
+expect(sent()).toHaveLength(1);
 });
 
 test("a replica asks until n − f − 1 peers have compared all entries", () => {

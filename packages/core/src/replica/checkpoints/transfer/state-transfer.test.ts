@@ -204,12 +204,16 @@ test("if no source has the state, the transfer turns to a newer one and reuses t
   const stage = new Stage(large, 3);
   stage.transfer.start();
   for (const asked of stage.asked()) stage.answer(asked);
-  while ((stage.transfer.progress?.pagesDone ?? Number.NaN) < 500)
-    for (const asked of stage.asked().slice(0, 1)) stage.answer(asked);
-  const { pagesDone: done = 0, pages = 0 } = stage.transfer.progress ?? {};
-  const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(9)));
+  const open = stage.asked();
+while (open.length > 0 && (stage.transfer.progress?.pagesDone ?? 0) < 500) {
+stage.answer(open.shift() as Asked);
+open.push(...stage.asked());
+}
+const { pagesDone: done = 0, pages = 0 } = stage.transfer.progress ?? {};
+  expect(done).toBeGreaterThanOrEqual(500);
+const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(9)));
   stage.newest = next;
-  for (const asked of stage.asked()) stage.decline(asked);
+  for (const asked of open) stage.decline(asked);
   expect(stage.transfer.progress?.seq).toBe(16);
   let pieces = 0;
   for (let asked = stage.asked(); asked.length > 0; asked = stage.asked()) {
@@ -233,7 +237,7 @@ test("as long as somebody has it, and sends of it, no newer one is aimed at", ()
     for (const each of asked.slice(0, 1)) stage.answer(each, large);
     expect(stage.transfer.progress?.seq).toBe(8);
   }
-  stage.ticks(300); // Silence.
+  stage.ticks(2_000); // Silence, until both sources are paused at once.
   expect(stage.transfer.progress?.seq).toBe(16);
 });
 

@@ -17,35 +17,27 @@ function mapEntries(): Entries {
 }
 
 const ANN = "a".repeat(32);
-const BOB = "b".repeat(32);
 const EVE = "e".repeat(32);
 const demand = (caller: string, count: number, bytes: number) => ({ caller, count, bytes });
 
-test("a schedule that is read from its entries has the same order and the same room, and a command that runs makes room", () => {
+test("a schedule that is read from its entries has the same order, and a command that runs makes room", () => {
   const entries = mapEntries();
-  const first = new Schedule(entries, false);
+  const first = new Schedule(entries);
   for (const [number, at] of [9, 3, 7, 3].entries())
     first.add({ at, caller: ANN, command: new Uint8Array(10) }, number);
 
-  for (const schedule of [first, new Schedule(entries, false)]) {
-    expect(schedule.refusal(demand(BOB, scheduledMax - 4, scheduledBytesMax - 40))).toBeNull();
-    expect(schedule.refusal(demand(BOB, scheduledMax - 3, 0))).toContain(`at most ${scheduledMax} commands`);
-    expect(schedule.refusal(demand(BOB, 1, scheduledBytesMax - 39))).toContain(
-      `at most ${scheduledBytesMax} bytes`,
-    );
-  }
-  const loaded = new Schedule(entries, false);
+  const loaded = new Schedule(entries);
   expect(Array.from({ length: 4 }, () => loaded.take().number)).toEqual([1, 3, 2, 0]);
-  expect(loaded.refusal(demand(BOB, scheduledMax, scheduledBytesMax))).toBeNull();
+  expect(loaded.refusal(demand(ANN, scheduledMax, scheduledBytesMax))).toBeNull();
   expect([...entries.entries()]).toEqual([]);
 });
 
-test("with shares a client may hold as much as stays free, also after the schedule is read again", () => {
+test("a client may hold as much as stays free, also after the schedule is read again", () => {
   const entries = mapEntries();
-  const first = new Schedule(entries, true);
+  const first = new Schedule(entries);
   for (const number of [1, 2, 3, 4]) first.add({ at: 1, caller: ANN, command: new Uint8Array(10) }, number);
 
-  for (const schedule of [first, new Schedule(entries, true)]) {
+  for (const schedule of [first, new Schedule(entries)]) {
     expect(schedule.refusal(demand(ANN, scheduledMax - 4, scheduledBytesMax - 40))).toBeNull();
     expect(schedule.refusal(demand(ANN, scheduledMax - 3, 0))).toContain(
       "its share of the scheduled commands, with 4 ",
@@ -62,7 +54,7 @@ test("commands leave in order whichever others are removed, and a removed comman
   const times = fc.array(fc.record({ at: fc.nat(20), isRemoved: fc.boolean() }), { size: "medium" });
   const check = fc.property(times, (commands) => {
     const entries = mapEntries();
-    const schedule = new Schedule(entries, true);
+    const schedule = new Schedule(entries);
     const numbered = commands.map((each, number) => ({ ...each, number }));
     for (const { at, number } of numbered)
       schedule.add({ at, caller: ANN, command: new Uint8Array(1) }, number);

@@ -1,5 +1,6 @@
 import { hash as hashWith } from "node:crypto";
 import { expect, test } from "vitest";
+import { NEWEST_FEATURE_LEVEL } from "../../../kernel/rules.ts";
 import { Random } from "../../../kernel/random.ts";
 import { collection } from "../../../service/collections/collection.ts";
 import { defineService } from "../../../service/defining/define-service.ts";
@@ -64,13 +65,13 @@ const plain = defineService({
 const queryOf = (call: Json): Uint8Array => encodeOperation(OperationKind.Query, encodeJson(call));
 
 /** The feeds of a replica that has one client. */
-function bed(service: Service, featureLevel = 6) {
-  service.state.setFeatureLevel?.(featureLevel);
+function bed(service: Service, uncountedCollections = false) {
+service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const seen = { runs: 0, hints: 0, digests: new Map<number, string>(), refusal: 0 };
   const onCall = (): void => {
     seen.runs += 1;
   };
-  const parameters = { featureLevel };
+  const parameters = { featureLevel: NEWEST_FEATURE_LEVEL, uncountedCollections };
   const runner = new OperationRunner({ service, hash, onCall, parameters });
   const results = new SharedResults({ service, hash, runner, parameters });
   let seq = 0;
@@ -186,7 +187,7 @@ test("a key's queries have limits of work and memory, no other key changes them,
   expect(seen.refusal).toBe(ReadRefusal.Unavailable);
 });
 
-test("below feature level 6, a query follows a cache that commands keep current", () => {
+test("outside the realm, a query follows a cache that commands keep current", () => {
   let cached = 0;
   const set = (state: Item, { n }: Write): void => {
     state.n = n;
@@ -198,7 +199,7 @@ test("below feature level 6, a query follows a cache that commands keep current"
     commands: { set },
     queries: { get: () => cached },
   });
-  const { seen, request, execute } = bed(create(), 5);
+  const { seen, request, execute } = bed(create(), true);
   request([{ id: 0, operation: queryOf(["get"]) }]);
   execute("set", { key: "a", n: 1 });
   expect(seen.digests.get(0)).toBe(hash(encodeOutcome({ ok: true, result: encodeJson(1) })));

@@ -60,7 +60,7 @@ function bundleOf(name = "caller", epoch = 0): Uint8Array {
 }
 
 /** Member 0 of three, which has executed a barrier for this run id. */
-function start(named = RUN, featureLevel = 6) {
+function start(named = RUN) {
   const effects: Effect[] = [];
   const options = {
     self: 0,
@@ -69,7 +69,7 @@ function start(named = RUN, featureLevel = 6) {
     service: service.create(),
     runId: RUN,
     clock: () => 6_000,
-    parameters: defaultParameters(3, { featureLevel }),
+    parameters: defaultParameters(3),
     clientPolicy: { type: "list", clients: new Set([ALICE, BOB]) },
     replies: "proven",
   } as const;
@@ -130,7 +130,7 @@ test("a member vouches for no result while a queue of scheduled commands is behi
 });
 
 test("an account with the debt of a long operation gets no vouch", () => {
-  const { ask, state } = start(RUN, 8);
+  const { ask, state } = start();
   state.turns.addDebt(ALICE, 600_000);
   expect([ask(ALICE).vouch, ask(BOB).vouch]).toEqual([null, expect.anything()]);
 });
@@ -316,7 +316,7 @@ function summaryOf(effects: readonly Effect[]): string[] {
 
 /** The paths that each client gets if both peers send these answers; its refusal if it gets no vouches. */
 function pathsAfter(bundles: readonly CallerBundle[], answers: readonly (VouchAsk | VouchAnswer)[]) {
-  const collector = start(RUN, 9);
+  const collector = start();
   const replies = openAll(collector, bundles);
   for (const peer of [1, 2]) for (const answer of answers) collector.reads.receive(peer, answer);
   for (const effect of collector.drain()) if (effect.type === "answer") effect.deliver();
@@ -328,13 +328,13 @@ function pathsAfter(bundles: readonly CallerBundle[], answers: readonly (VouchAs
 }
 
 function answersTo(bundles: readonly CallerBundle[]): Effect[] {
-  const { reads, drain } = start(RUN, 9);
+  const { reads, drain } = start();
   reads.receive(1, questionOf(bundles));
   return drain();
 }
 
 test("reads that arrive together share a question and a signature, and later ones wait for no answer", () => {
-  const collector = start(RUN, 9);
+  const collector = start();
   const bundles = bundlesOf(5);
   openAll(collector, bundles.slice(0, 3));
   expect(summaryOf(collector.drain())).toEqual(["broadcast 3", "certify"]);
@@ -345,7 +345,7 @@ test("reads that arrive together share a question and a signature, and later one
 
 test("a bundle that takes no paths has a question and signatures of its own, and its client gets no path", () => {
   const bundles = [...bundlesOf(1, { takesPaths: false }), ...bundlesOf(2)];
-  const collector = start(RUN, 9);
+  const collector = start();
   openAll(collector, bundles);
   expect(summaryOf(collector.drain())).toEqual(["certify", "broadcast 1", "broadcast 2", "certify"]);
   const answers = answersTo(bundles);
@@ -382,12 +382,6 @@ test("a member's tree gives no paths to another member's tree that begins alike"
   }
 });
 
-test("below feature level 9, a bundle that takes paths is malformed and reaches no peer", () => {
-  const collector = start(RUN, 8);
-  for (const reply of openAll(collector, bundlesOf(2)))
-    expect(reply).toHaveBeenCalledWith(ReadRefusal.Malformed);
-  expect(collector.drain()).toEqual([]);
-});
 
 test("malformed and refused bundles do not keep the others of their question from being answered", () => {
   const [first, second, third] = bundlesOf(3) as [CallerBundle, CallerBundle, CallerBundle];
@@ -397,7 +391,7 @@ test("malformed and refused bundles do not keep the others of their question fro
 });
 
 test("bundles that have waited for an entry share a signature only with those of their collector", () => {
-  const { reads, drain } = start(RUN, 9);
+  const { reads, drain } = start();
   const next = { seq: 2, entry: 0 };
   for (const [index, bundle] of bundlesOf(3).entries())
     reads.receive(index === 0 ? 2 : 1, questionOf([bundle], next));
@@ -415,7 +409,7 @@ test("bundles that have waited for an entry share a signature only with those of
 
 test.each([1, 7, 62])("questions and answers about bundles of %i queries stay short, and decode", (count) => {
   const bundles = bundlesOf(count === 1 ? 150 : 40, { queries: Array(count).fill(QUERY) });
-  const collector = start(RUN, 9);
+  const collector = start();
   openAll(collector, bundles);
   for (const messages of [messagesIn(collector.drain()), messagesIn(answersTo(bundles))]) {
     expect(messages.flatMap((first) => [first, ...first.further])).toHaveLength(bundles.length);
@@ -429,14 +423,14 @@ test.each([1, 7, 62])("questions and answers about bundles of %i queries stay sh
 
 test("a message has at most 64 bundles, however short they are", () => {
   const bundles = bundlesOf(SHARED_BUNDLES_MAX + 1, { queries: [Uint8Array.of(OperationKind.Query)] });
-  const collector = start(RUN, 9);
+  const collector = start();
   openAll(collector, bundles);
   expect(messagesIn(collector.drain()).map(({ further }) => 1 + further.length)).toEqual([64, 1]);
   expect(() => decodeFrame(encodeFrame(ROOT, questionOf(bundles)), hash)).toThrow(DecodeError);
 });
 
 test("each bundle of a question counts against the budgets", () => {
-  const { reads, drain, running } = start(RUN, 9);
+  const { reads, drain, running } = start();
   const query = vi.spyOn(running, "query").mockImplementation((_, invocation) => {
     present(invocation?.work, "a meter").units += VOUCH_LIMITS.clientUnits / 10;
     throw new Error("a failure is not shared, so each bundle has a run");

@@ -20,8 +20,7 @@ const N = 3;
 const NOW = 1e14;
 const digestOf = (bytes: Uint8Array | string): string => hash("sha256", bytes, "binary");
 const keyOf = (number: number): string => digestOf(`client ${number}`);
-const pagesOf = (table: ClientTable): Uint8Array[] =>
-  Array.from({ length: table.pageCount }, (_, index) => table.page(index));
+const recordsOf = (table: ClientTable) => [new Map(table.takeRecords(true)), table.floorRecord()];
 
 /** An executor with its client table, and the table's entries in the state. */
 class Stage {
@@ -32,7 +31,7 @@ class Stage {
   readonly moved: string[] = [];
   #seq = 0;
 
-  constructor(clientsMax: number, featureLevel = 3) {
+  constructor(clientsMax: number) {
     const nameOf = (key: Uint8Array): string => Buffer.from(key).toString("latin1");
     const entries = {
       put: (key: Uint8Array, value: Uint8Array) => this.stored.set(nameOf(key), { key, value }).size > 0,
@@ -45,7 +44,7 @@ class Stage {
       replies: "plain",
       hash: digestOf,
       clientPolicy: { type: "anyone", clientsMax },
-      parameters: defaultParameters(N, { pipeline: 4, featureLevel }),
+      parameters: defaultParameters(N, { pipeline: 4 }),
       service: new KeyValue(),
       push: () => {},
       evicted: (moved) => void this.moved.push(...moved),
@@ -89,10 +88,6 @@ test("short-lived clients make room for each other, and the state does not grow"
   for (let client = 0; client < 3_000; client += 7) expect(stage.run(client, NOW + client)).toBe(false);
 });
 
-test("below feature level 3 a full table refuses new clients, and any timestamp executes", () => {
-  const stage = new Stage(2, 2);
-  expect([stage.run(0, 1), stage.run(1, COUNTER_MAX), stage.run(2, 3)]).toEqual([true, true, false]);
-});
 
 test("an evicted client's old requests and assignments do not execute after it has come back", () => {
   const stage = new Stage(2);
@@ -133,7 +128,7 @@ test("clients whose clocks are behind execute at the advised timestamp, though o
   }
 });
 
-test.each(["pages", "tree"])("a table loaded from %s has the floor, and evicts the same clients", (form) => {
+test("a loaded table has the floor, and evicts the same clients", () => {
   const original = new Stage(8);
   const loaded = new Stage(8);
   for (let client = 0; client < 20; client += 1) {
@@ -141,13 +136,12 @@ test.each(["pages", "tree"])("a table loaded from %s has the floor, and evicts t
     original.part.copyToTree(false);
     loaded.run(100 + client, 2 * NOW + client);
   }
-  if (form === "pages") loaded.table.load(pagesOf(original.table));
-  else loaded.part.load(findPart(original.stored.values()));
+   loaded.part.load(findPart(original.stored.values()));
   expect(loaded.run(0, NOW)).toBe(false);
   original.run(0, NOW);
   for (let client = 20; client < 26; client += 1) {
     for (const stage of [original, loaded]) stage.run(client, NOW + 100);
-    expect(pagesOf(loaded.table)).toEqual(pagesOf(original.table));
+    expect(recordsOf(loaded.table)).toEqual(recordsOf(original.table));
   }
 });
 
@@ -168,7 +162,7 @@ test("a client's latest request has expired when its reply is dropped, so that t
   expect(table.hasExpired(keyOf(0), 5)).toBe(true);
 });
 
-test("clients before 0.3.0 read an expiry as Busy, after which they never sign again", () => {
+test("an expiry is encoded as Busy with a mark", () => {
   const refusal = { type: "refusal", client: keyOf(0), timestamp: 5, coordinator: 2 } as const;
   const expired = encodeReplicaMessage({ ...refusal, code: RefusalCode.Expired });
   expect(expired.at(-3)).toBe(RefusalCode.Busy);

@@ -49,15 +49,9 @@ test("the signature of an assignment holds for one session of its key only", () 
   expect(new Set(signed).size).toBe(3);
 });
 
-test.each([4, 5])(
-  "a proposal with a session's assignment is valid from feature level 5 (level %i)",
-  (featureLevel) => {
+test("a proposal with a session's assignment is valid", () => {
     const request = Object.assign(moveOf(SESSION), { valid: true });
     const value = Value.of(encodeOrderValue([{ type: "assign", request }], digestOf).bytes, digestOf);
-    const expected = featureLevel === 5 ? [{ request: { client: SESSION } }] : [];
-    expect(orderListOf(value, rulesOf({ featureLevel })).entries).toMatchObject(expected);
-    expect(areValidMoves([request], { hash: digestOf, parameters: { featureLevel } })).toBe(
-      featureLevel === 5,
-    );
-  },
-);
+    expect(orderListOf(value).entries).toMatchObject([{ request: { client: SESSION } }]);
+    expect(areValidMoves([request])).toBe(true);
+});

@@ -11,8 +11,8 @@ function reply(timestamp: number, bytes = 10): KeptReply {
   return { timestamp, request: "r".repeat(32), ...place, results: [new Uint8Array(bytes).fill(timestamp)] };
 }
 
-const pagesOf = (table: ClientTable): Uint8Array[] =>
-  Array.from({ length: table.pageCount }, (_, index) => table.page(index));
+const recordsOf = (table: ClientTable): Uint8Array[] =>
+  table.takeRecords(true).flatMap(([, record]) => record?.slice() ?? []).sort(Buffer.compare);
 
 test("a client that was never seen has executed nothing and belongs to the replica that its key says", () => {
   const table = new ClientTable(5, 4);
@@ -50,43 +50,37 @@ test("an assignment needs a higher nonce than the last one", () => {
   expect(table.coordinator(client(1, 2))).toBe(3);
 });
 
-test("pages say everything, and depend on the state alone", () => {
+test("records say everything, and depend on the state alone", () => {
   const one = new ClientTable(5, 4);
   one.record(client(1), reply(4));
-  one.record(client(65), reply(2)); // On the same page.
+  one.record(client(65), reply(2)); 
   one.assign(client(2), 3, 9);
   const other = new ClientTable(5, 4);
   other.assign(client(2), 3, 9);
   other.record(client(65), reply(2));
   other.record(client(1), reply(4));
-  expect(pagesOf(other)).toEqual(pagesOf(one));
+  expect(recordsOf(other)).toEqual(recordsOf(one));
 
   const loaded = new ClientTable(5, 4);
-  loaded.load(pagesOf(one));
-  expect(pagesOf(loaded)).toEqual(pagesOf(one));
+  loaded.loadRecords(recordsOf(one));
+  expect(recordsOf(loaded)).toEqual(recordsOf(one));
   expect(loaded.size).toBe(3);
   expect(loaded.reply(client(1), 4)).toEqual(reply(4));
   expect(loaded.coordinator(client(2))).toBe(3);
 });
 
-test("dirty are the pages that changed; all of them at first and after loading", () => {
+test("only the records that have changed since the last checkpoint are taken", () => {
   const table = new ClientTable(5, 4);
-  const all = Array.from({ length: table.pageCount }, (_, index) => index);
-  expect(table.takeDirty()).toEqual(all);
   table.record(client(1), reply(4));
+  expect(table.takeRecords(false).map(([each]) => each)).toEqual([client(1)]);
   table.assign(client(3), 3, 9);
-  expect(table.takeDirty()).toEqual([1, 3]);
-  expect(table.takeDirty()).toEqual([]);
-  table.load(pagesOf(table));
-  expect(table.takeDirty()).toEqual(all);
+  expect(table.takeRecords(false).map(([each]) => each)).toEqual([client(3)]);
+  table.loadRecords(recordsOf(table));
+  expect(table.takeRecords(false)).toEqual([]);
 });
 
-test("pages of another shape are refused", () => {
-  const table = new ClientTable(5, 4);
-  expect(() => table.load(pagesOf(table).slice(1))).toThrow(DecodeError);
-  const pages = pagesOf(table);
-  pages[0] = Uint8Array.of(1, 0, 0, 0);
-  expect(() => table.load(pages)).toThrow(DecodeError);
+test("a record of another shape is refused", () => {
+  expect(() => new ClientTable(5, 4).loadRecords([Uint8Array.of(1, 0, 0, 0)])).toThrow(DecodeError);
 });
 
 const sessionOf = (identity: number, number: number): string => client(identity) + `${number}`.padStart(16);

@@ -1,4 +1,5 @@
 import { bytes, digest, hash } from "@destiny/testkit/wire/vectors";
+import { putSample } from "@destiny/testkit/state/samples";
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
 import type { Parameters } from "../../../parameters.ts";
@@ -12,8 +13,7 @@ import { encodeUtf8 } from "../../../wire/utf8.ts";
 import { EventLog } from "./event-log.ts";
 import {
   ALL_EVENTS,
-  decodeEventPage,
-  decodeEventQuestion,
+  decodeEvent, decodeEventPage, decodeEventQuestion,
   decodeLogFacts,
   type EventQuestion,
   encodeEventQuestion,
@@ -27,7 +27,7 @@ function open(retention: Partial<Parameters> = {}, service: Pick<Service, "mayRe
   const tree = new StateTree(new HotNodes(hash, new MemoryNodes()));
   const log = new EventLog(retention);
   log.open(tree);
-  const source = new EventSource(log, service);
+  const source = new EventSource(log, service, { isPending: false }, { epoch: 0, policy: { type: "anyone", clientsMax: 1 } });
   const emit = (count: number, key = "", data = bytes(1, 7)): void => {
     for (let i = 0; i < count; i += 1) log.append({ type: "t", key: encodeUtf8(key), data });
   };
@@ -50,7 +50,7 @@ test("a log without events has no entries, so it leaves the state's digest alone
 });
 
 test("an event larger than an entry comes back whole, and all its entries go when it is deleted", () => {
-  const { tree, emit, answer } = open({ eventBytesKept: 1_000 });
+  const { tree, log, emit, answer } = open({ eventsKept: 1 });
   const data = Uint8Array.from({ length: 1_000_000 }, (_, at) => at % 251);
   emit(1, "key", data);
   const [event] = decodeEventPage(
@@ -58,15 +58,15 @@ test("an event larger than an entry comes back whole, and all its entries go whe
   );
   expect(event).toMatchObject({ number: 1, type: "t", key: encodeUtf8("key") });
   expect(Buffer.compare(event?.data ?? bytes(0, 0), data)).toBe(0);
-  emit(1);
-  expect([...tree.entries()]).toHaveLength(2);
+  emit(2);
+log.flush();
+expect([...tree.entries()]).toHaveLength(2);
 });
 
 test("the newest events are kept, an eighth more are stored, and only a true expiry is answered", () => {
-  const { tree, log, emit, resolve, answer, page } = open({ eventsKept: 16 });
+  const { log, emit, resolve, answer, page } = open({ eventsKept: 16 });
   emit(100);
   expect([log.count, log.expired, log.deleted]).toEqual([100, 84, 82]);
-  expect([...tree.entries()]).toHaveLength(18 + 1);
   expect(resolve(81)).toEqual({ type: "expired", last: 84 });
   expect(resolve(82)).toMatchObject({ type: "page", after: 82, last: 100 });
   expect(answer({ type: "expired", last: 84 })).toHaveLength(0);
@@ -76,38 +76,39 @@ test("the newest events are kept, an eighth more are stored, and only a true exp
 });
 
 test("the retention by bytes counts the encoded events, and continues after the log is opened again", () => {
-  const { tree, emit } = open({ eventBytesKept: 800 });
-  emit(20, "", bytes(87, 0));
+  const { tree, log, emit } = open({ eventBytesKept: 800 });
+emit(20, "", bytes(87, 0));
+log.trim(800);
+log.flush();
   const again = new EventLog({ eventBytesKept: 800 });
   again.open(tree);
   again.append({ type: "t", key: bytes(0, 0), data: bytes(87, 0) });
-  expect([again.count, again.expired, again.deleted]).toEqual([21, 13, 12]);
+again.trim(800);
+expect([again.count, again.expired, again.deleted]).toEqual([21, 13, 12]);
 });
 
-test("from feature level 4 short events share entries, and the log answers as before, also after a raise and a restore", () => {
-  const plain = open({ eventsKept: 24 });
-  const { tree, emit } = open({ eventsKept: 24 });
-  for (const each of [plain.emit, emit]) each(11, "older");
-  const log = new EventLog({ eventsKept: 24, featureLevel: 4 });
+test("short events share entries, and stored single events are read and deleted, also across a restore", () => {
+  const { tree, log, emit } = open({ eventsKept: 24 });
+  putSample(tree, new URL("single-events.json", import.meta.url));
   log.open(tree);
-  const stored = (of: EventLog): string[] =>
-    Array.from({ length: of.count - of.deleted }, (_, i) => String(hash(of.read(of.deleted + 1 + i))));
+  const expected = [1, 2, 3].map((number) => hash(Uint8Array.of(number)));
   for (let i = 0; i < 90; i += 1) {
+    if (i === 10) log.renumberAfter(1_003);
     const data = bytes(i % 7 === 3 && i < 50 ? 70_000 : i, i);
-    for (const each of [plain.log, log]) {
-      if (i === 30) each.renumberAfter(1_003);
-      each.append({ type: "t", key: encodeUtf8("key"), data });
-    }
-    expect([log.expired, ...stored(log)]).toEqual([plain.log.expired, ...stored(plain.log)]);
+    emit(1, "key", data);
+    expected.push(hash(data));
+    const stored = Array.from({ length: log.count - log.deleted }, (_, at) => log.read(log.deleted + 1 + at));
+    expect(stored.map((each) => hash(decodeEvent(each).data))).toEqual(expected.slice(-27));
   }
   log.flush();
-  expect([[...plain.tree.entries()].length, [...tree.entries()].length]).toEqual([27 + 1, 2 + 1]);
+  // One group, and the marks.
+  expect([...tree.entries()]).toHaveLength(2);
 });
 
 test.each([1, 3, 40])(
   "with %i events kept, the entries do not depend on earlier flushes and restarts",
   (eventsKept) => {
-    const logs = [1, 5, 35].map((period) => ({ period, ...open({ eventsKept, featureLevel: 4 }) }));
+    const logs = [1, 5, 35].map((period) => ({ period, ...open({ eventsKept }) }));
     for (let i = 1; i <= 140; i += 1) {
       for (const { period, log, tree, emit } of logs) {
         emit(1, "key", bytes(i % 11 === 3 ? 2_000 : i, i));
@@ -193,11 +194,13 @@ test("the service decides who may read which prefix, and its throw is a refusal"
 });
 
 /** A log whose shares have 4 events and 4 KiB. */
-function withWriters(featureLevel = 5) {
-  const opened = open({ eventsKept: 1_024, eventBytesKept: 1_048_576, featureLevel });
+function withWriters() {
+  const opened = open({ eventsKept: 1_024, eventBytesKept: 1_048_576 });
   const { log, resolve, page } = opened;
-  const write = (writer: number, key: string, size = 1): void =>
-    log.append({ type: "t", key: encodeUtf8(key), data: bytes(size, 7) }, String(writer).padEnd(32));
+  const write = (writer: number, key: string, size = 1): void => {
+log.append({ type: "t", key: encodeUtf8(key), data: bytes(size, 7) }, String(writer).padEnd(32));
+log.trim(1_048_576);
+};
   const watch = (text: string, after: number): number[] | "expired" => {
     const question = resolve(after, prefix(text));
     if (question?.type !== "page") return question === null ? [] : "expired";
@@ -208,15 +211,14 @@ function withWriters(featureLevel = 5) {
 }
 
 test.each([
-  { level: 5, count: 2_000, size: 1, result: [1, 2] },
-  { level: 5, count: 40, size: 100_000, result: [1, 2] },
-  { level: 4, count: 2_000, size: 1, result: "expired" },
-])("at level $level, after $count events of another writer, a watch gets $result", (each) => {
-  const { write, watch } = withWriters(each.level);
+  { count: 2_000, size: 1 },
+{ count: 40, size: 100_000 },
+])("after $count events of another writer, a watch still gets its events", (each) => {
+const { write, watch } = withWriters();
   write(1, "jobs/1");
   write(2, "jobs/2");
   for (let i = 0; i < each.count; i += 1) write(3, `${i % 2 === 0 ? "a" : "z"}/${i}`, each.size);
-  expect(watch("jobs/", 0)).toEqual(each.result);
+  expect(watch("jobs/", 0)).toEqual([1, 2]);
   expect([watch("a/", 0), watch("", 0)]).toEqual(["expired", "expired"]);
 });
 

@@ -22,11 +22,11 @@ const OPEN = { type: "t", key: Uint8Array.of(1), data: Uint8Array.of(7) };
 const RESTRICTED = { ...OPEN, readers: ["bank"] };
 
 function open(tree = new StateTree(new HotNodes(hash, new MemoryNodes()))) {
-  const log = new EventLog({ featureLevel: 5, eventsKept: 512 });
+  const log = new EventLog({  eventsKept: 512 });
   log.open(tree);
   const names = new Map([BANK, REMOVED].map(({ key }) => [key, "bank"]));
   const policy = { type: "list" as const, clients: new Set([BANK.key, OTHER.key]), names };
-  const source = new EventSource(log, {}, undefined, { epoch: 3, policy });
+  const source = new EventSource(log, {}, { isPending: false }, { epoch: 3, policy });
   const page = (audience: Audience | undefined) => {
     const filter = { key: OPEN.key, isPrefix: false };
     const answer = source.answer(encodeEventQuestion({ type: "page", filter, after: 0, last: 2, audience }));
@@ -51,10 +51,9 @@ test("each audience gets the same page from memory, after a restart, and from th
   expect(audiences.map(page)).toEqual(expected);
 });
 
-test("a request for the pages of another key is forbidden, and any audience is malformed below level 5", () => {
-  const { log, source } = open();
+test("a request for the pages of another key is forbidden", () => {
+const { source } = open();
   expect([BANK, OTHER].map(({ key }) => source.allows(key, requestOf(BANK)))).toEqual([true, false]);
-  expect(() => new EventSource(log, {}).allows(BANK.key, requestOf(BANK))).toThrow(DecodeError);
 });
 
 test("an event for one key ends the wait of that key only", () => {
@@ -72,11 +71,8 @@ test("a log still knows of an event with readers after its deletion and a restor
   expect([open().log.hasRestricted, open(tree).log.hasRestricted]).toEqual([false, true]);
 });
 
-test.each([
-  [4, ["bank"], "feature level 5"],
-  [5, [], "readers is empty"],
-])("an invocation of level %i refuses the readers %j", (featureLevel, readers, message) => {
-  const invocation = new RunningInvocation({ hash, parameters: { featureLevel } });
-  invocation.beginCommand();
-  expect(() => invocation.emit({ ...OPEN, readers })).toThrow(message);
+test("an invocation refuses an empty list of readers", () => {
+const invocation = new RunningInvocation({ hash });
+invocation.beginCommand();
+expect(() => invocation.emit({ ...OPEN, readers: [] })).toThrow("readers is empty");
 });

@@ -37,7 +37,7 @@ class Store {
   }
 
   heldBy(client: string) {
-    const writers = this.stage.state.quota?.status?.writers;
+    const writers = this.stage.state.quota.status?.writers;
     return writers?.find(({ id }) => id === toHex(keyOf(client)));
   }
 
@@ -81,7 +81,6 @@ test.each([
 
 test.each([
   [{}, 1],
-  [{ featureLevel: 5 }, 0],
   [{ shareBytes: 9 * MIB }, 0],
 ])("with the default retentions and %j, 8 MiB take %i s", (parameters, seconds) => {
   const store = new Store(parameters);

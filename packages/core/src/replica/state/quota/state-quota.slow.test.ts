@@ -39,7 +39,7 @@ function run(stage: Stage, command: Uint8Array, client = "ann"): string | undefi
 
 /** A put whose entry takes `bytes` in the state. */
 const put = (key: string, bytes: number) => encodePut(key, new Uint8Array(bytes - 7 - key.length));
-const statusOf = (stage: Stage) => stage.state.quota?.status;
+const statusOf = (stage: Stage) => stage.state.quota.status;
 const report = (stage: Stage, host: number, capacity: number) =>
   stage.reading(`host ${host}`, capacity, { round: DISK_ROUND });
 
@@ -57,7 +57,7 @@ test("a store takes puts up to its quota exactly, and more after a delete", () =
   expect(statusOf(stage)).toMatchObject({ bytes: 601, refused: 2 });
 });
 
-test("the store answers the state's size and limits, alike after a restart, and not at level 4", () => {
+test("the store answers the state's size and limits, alike after a restart", () => {
   const sizeAt = (stage: Stage): unknown => {
     timestamp += 1;
     const query = encodeOperation(OperationKind.Query, encodeEtcdRequest({ type: "size" }));
@@ -75,7 +75,6 @@ test("the store answers the state's size and limits, alike after a restart, and 
     size: { storedBytes, countedBytes, quotaBytes: 10_000, diskRoomBytes: null },
   });
   expect(sizeAt(store({ quotaBytes: 10_000 }, { after: stage }))).toEqual(answer);
-  expect(sizeAt(store({ featureLevel: 4 }))).toBe(OutcomeCode.Malformed);
 });
 
 test("a refused put leaves no entry, revision or event, and a delete makes room although the history keeps the value", () => {
@@ -96,10 +95,10 @@ test("by default, overwrites never fill the quota, and the history takes half of
   const stage = store({ quotaBytes: 105_000 });
   run(stage, KEEP_HISTORY);
   for (let i = 0; i < 40; i += 1) expect(run(stage, put("a", 5_000))).toBe("ok");
-  expect(statusOf(stage)?.bytes).toBeGreaterThan(49_000);
-  expect(statusOf(stage)?.bytes).toBeLessThan(55_500);
+  expect(statusOf(stage).bytes).toBeGreaterThan(49_000);
+  expect(statusOf(stage).bytes).toBeLessThan(55_500);
   expect(run(stage, put("b", 99_000))).toBe("ok");
-  expect(statusOf(stage)?.bytes).toBeLessThan(105_000);
+  expect(statusOf(stage).bytes).toBeLessThan(105_000);
 });
 
 test("a history with a retention above the quota refuses overwrites until a compaction, and never a delete", () => {
@@ -110,12 +109,12 @@ test("a history with a retention above the quota refuses overwrites until a comp
   expect(commands.map((each) => run(stage, each)).join(" ")).toBe("ok ok ok quota ok quota ok ok ok");
 });
 
-test("an idle cluster compacts a history of level 4 to a lower retention in rounds, alike after a restart", () => {
-  const old = store({ featureLevel: 4 });
+test("an idle cluster compacts a history to a lower retention in rounds, alike after a restart", () => {
+  const old = store({});
   run(old, KEEP_HISTORY);
   for (let i = 0; i < 30; i += 1) run(old, put("a", 250_000));
   const stage = store({ historyBytesKept: MIB }, { after: old, epoch: EPOCH });
-  expect(statusOf(stage)?.bytes).toBeGreaterThan(7_500_000);
+  expect(statusOf(stage).bytes).toBeGreaterThan(7_500_000);
   stage.agree(1_000);
   const both = [stage, store({ historyBytesKept: MIB }, { after: stage })];
   for (const each of both) {
@@ -123,20 +122,20 @@ test("an idle cluster compacts a history of level 4 to a lower retention in roun
     each.agree(2_000);
     expect(each.state.executor.rounds.isAwaited).toBe(false);
   }
-  expect(both.map((each) => statusOf(each)?.bytes)).toEqual([
+  expect(both.map((each) => statusOf(each).bytes)).toEqual([
     expect.closeTo(1_250_000, -4),
-    statusOf(stage)?.bytes,
+    statusOf(stage).bytes,
   ]);
 });
 
 test.each([1, 300])(
-  "a state of %i keys from level 4 is measured and stays writable, and may shrink above a later quota",
+  "a state of %i keys from an earlier epoch is measured and stays writable, and may shrink above a later quota",
   (count) => {
-    const old = store({ featureLevel: 4 });
+    const old = store({});
     for (let key = 0; key < count; key += 1) run(old, put(`${key}`, 500));
     const upgraded = store({}, { after: old, epoch: EPOCH });
     expect(run(upgraded, put("a", 500))).toBe("ok");
-    expect(statusOf(upgraded)?.bytes).toBe(500 * (count + 1));
+    expect(statusOf(upgraded).bytes).toBe(500 * (count + 1));
     const stage = store({ quotaBytes: 10 }, { after: upgraded, epoch: EPOCH });
     const commands = [put("b", 9), KEEP_HISTORY, put("a", 500), put("a", 400), encodeDelete("0")];
     expect(commands.map((each) => run(stage, each))).toEqual(["quota", "ok", "ok", "ok", "ok"]);
@@ -151,50 +150,43 @@ test("a share limits only its identity, outlasts a restart, and is freed by anot
   expect([run(stage, put("c", 1_001), "bob"), run(stage, put("a", 999), "bob")]).toEqual(["share", "ok"]);
   expect(run(stage, put("c", 10))).toBe("share");
   expect([run(stage, encodeDelete("a"), "bob"), run(stage, put("c", 10))]).toEqual(["ok", "ok"]);
-  expect(statusOf(stage)?.shares).toMatchObject([{ bytes: 10, shareBytes: 1_000 }]);
+  expect(statusOf(stage).shares).toMatchObject([{ bytes: 10, shareBytes: 1_000 }]);
 });
 
 test("full disks refuse growth only when f + 1 members report them, also after a restart", () => {
   const first = store({});
   first.execute(report(first, 0, 0), report(first, 0, 0), report(first, 7, 0));
   expect(run(first, put("a", 500))).toBe("ok");
-  first.execute(report(first, 1, 600 + (statusOf(first)?.storage?.other.bytes ?? 0)));
+  first.execute(report(first, 1, 600 + (statusOf(first).storage?.other.bytes ?? 0)));
   const stage = store({}, { after: first });
   expect([run(stage, put("b", 101)), run(stage, put("b", 100))]).toEqual(["disks", "ok"]);
   stage.execute(report(stage, 1, AMPLE));
   expect(run(stage, put("c", 500))).toBe("ok");
 });
 
-test.each([
-  [5, "disks"],
-  [6, "ok"],
-])(
-  "at level %i, full disks answer %j to an overwrite that adds an event, and take a delete",
-  (featureLevel, answer) => {
-    const stage = store({ featureLevel });
+test("full disks take an overwrite that adds an event, and a delete", () => {
+    const stage = store({});
     run(stage, put("a", 500));
     stage.execute(report(stage, 0, 0), report(stage, 1, 0));
     const commands = [put("a", 500), KEEP_HISTORY, put("a", 499), encodeDelete("a")];
-    expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", answer, "ok"]);
-  },
-);
+    expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", "ok", "ok"]);
+});
 
-test("reports count for nothing at level 4, when replayed in a later epoch, or from a former member", () => {
-  const old = store({ featureLevel: 4 });
+test("reports count for nothing when replayed in a later epoch, or from a former member", () => {
   const first = store({});
   const full = [report(first, 0, 0), report(first, 1, 0)];
-  for (const stage of [old, first]) stage.execute(...full);
+  first.execute(...full);
   const hostKeys = ["host 0", "host 3", "host 2"].map(keyOf);
   const replaced = store({}, { after: first, epoch: EPOCH, overrides: { hostKeys } });
   first.execute(report(first, 1, AMPLE));
   const later = store({}, { after: first, epoch: EPOCH });
   later.execute(...full);
-  expect([old, replaced, later].map((stage) => run(stage, put("a", 500)))).toEqual(["ok", "ok", "ok"]);
+  expect([replaced, later].map((stage) => run(stage, put("a", 500)))).toEqual([ "ok", "ok"]);
 });
 
 test("a replica reports nothing with ample room, repeats a lost report ever more slowly, and withdraws it", () => {
   const stage = store({});
-  const reporter = new DiskReporter(present(stage.state.quota, "a quota"), keyOf("host 0"));
+  const reporter = new DiskReporter(stage.state.quota, keyOf("host 0"));
   expect(reporter.tick(3_000 * MIB)).toBeNull();
   const sent = Array.from({ length: 7 }, () => reporter.tick(100 * MIB));
   expect(sent.map((each) => each?.repeats ?? "-").join("")).toBe("0-1---2");
@@ -258,7 +250,7 @@ test.each([
   ["quota", { quotaBytes: 1_000 }, 268],
   ["disks", {}, 16],
 ] as const)(
-  "scheduled commands may exceed the %s by a fixed size, and calls may not",
+  "scheduled commands may exceed the %s by a fixed size and then wait for room, and calls may not",
   (limit, given, fitting) => {
     const stage = new Stage(given, { service: inCollections.create() });
     const later = Array.from({ length: fitting + 1 }, (_, key) =>
@@ -273,17 +265,8 @@ test.each([
     expect([stage.state.time.scheduled, stage.failures]).toEqual([1, []]);
     const call = request("bob", ++timestamp, [encodeOperation(OperationKind.Command, set("b", 2_000))]);
     expect(stage.run(...timed(2_000, call))).toEqual([[expect.stringContaining(limit)]]);
+stage.run(...timed(2_000, request("ann", ++timestamp, [encodeOperation(OperationKind.Command, set("0", 0))])));
+stage.agree(12_000);
+expect([stage.state.time.scheduled, stage.failures]).toEqual([0, []]);
   },
 );
-
-test("at level 6, a scheduled command without room waits, and runs once there is room", () => {
-  const stage = new Stage({ quotaBytes: 1_000, featureLevel: 6 }, { service: inCollections.create() });
-  run(stage, set("a", 600));
-  run(stage, inCollections.command("later", { key: "b", length: 600 }));
-  stage.agree(2_000);
-  expect([stage.state.time.scheduled, stage.failures]).toEqual([1, []]);
-  run(stage, set("a", 0));
-  stage.agree(12_000);
-  expect(stage.state.time.scheduled).toBe(0);
-  expect(statusOf(stage)?.bytes).toBeGreaterThan(600);
-});

@@ -44,7 +44,7 @@ function call(stage: Stage, operation: Uint8Array, client = "ann"): Outcome {
 /** The number of the calls that succeed. */
 const repeat = (count: number, run: (round: number) => Outcome): number =>
   Array.from({ length: count }, (_, round) => run(round)).filter(({ ok }) => ok).length;
-const accountOf = (stage: Stage) => present(stage.state.quota?.account, "an account");
+const accountOf = (stage: Stage) => stage.state.quota.account;
 
 function onDisks(stage: Stage, capacity: number): Stage {
   stage.execute(...[0, 1].map((host) => stage.reading(`host ${host}`, capacity, { round: DISK_ROUND })));
@@ -73,13 +73,8 @@ test.each([
   expect(stage.state.clients.reply(keyOf("ann"), written)).toBeDefined();
 });
 
-test.each([
-  [5, 30],
-  [6, 15],
-])(
-  "at level %i, the sessions of an identity with a small share keep %i large replies",
-  (featureLevel, count) => {
-    const { clients } = store({ featureLevel, shareBytes: MIB }).state;
+test("the sessions of an identity with a small share keep few large replies", () => {
+const { clients } = store({ shareBytes: MIB }).state;
     const reply = { timestamp: 1, request: keyOf(""), entry: 0, index: 0, count: 1, path: [] };
     for (let seq = 0; seq < 30; seq += 1)
       clients.record(keyOf("ann") + `${seq}`.padEnd(16), {
@@ -87,16 +82,16 @@ test.each([
         seq,
         results: [new Uint8Array(250_000)],
       });
-    expect(Math.floor(clients.replyBytesOf(keyOf("ann")) / 250_000)).toBe(count);
-  },
-);
+    expect(Math.floor(clients.replyBytesOf(keyOf("ann")) / 250_000)).toBe(15);
+});
 
-test("a store that events have filled at level 5 takes writes with the account, until its data fill the disks", () => {
-  const old = onDisks(store({ featureLevel: 5 }), 30 * MIB);
-  call(old, KEEP_HISTORY);
-  expect(repeat(70, () => call(old, put("a")))).toBeLessThan(70);
+test("a store that events have filled takes writes on small disks, until its data fill them", () => {
+const old = store({});
+call(old, KEEP_HISTORY);
+repeat(60, () => call(old, put("a")));
   const stage = store({}, { after: old, epoch: EPOCH });
-  const { totalBytes } = accountOf(stage);
+const { totalBytes } = accountOf(stage);
+onDisks(stage, 30 * MIB);
   expect(repeat(70, () => call(stage, put("a")))).toBe(70);
   // The disk has freed nothing yet, which must not lower its capacity.
   expect(accountOf(stage).occupiedBytes).toBeGreaterThanOrEqual(totalBytes);
@@ -105,18 +100,6 @@ test("a store that events have filled at level 5 takes writes with the account, 
   expect(repeat(130, (round) => call(stage, put(`${round}`)))).toBe(Math.floor((30 * MIB) / 250_000) - 1);
 });
 
-test("with the storage of level 5, neither the quota nor full disks delete an event", () => {
-  const deleted = [5, undefined].map((storageLevel) => {
-    const old = onDisks(store({ featureLevel: 5, quotaBytes: 2 * MIB }), 12 * MIB);
-    call(old, KEEP_HISTORY);
-    repeat(40, () => call(old, put("a")));
-    const stage = store({ storageLevel, quotaBytes: 2 * MIB }, { after: old, epoch: EPOCH });
-    call(stage, GET);
-    settle(stage);
-    return stage.state.events.expired > 0;
-  });
-  expect(deleted).toEqual([false, true]);
-});
 
 test("a replica that restarts again and again drops the same bytes as one that does not", () => {
   const parameters = {
@@ -190,7 +173,6 @@ test("an idle service of plain data frees its events in bounded steps", () => {
 test.each([
   [{ shareBytes: 1_000 }, [5, 5]],
   [{ retention: { idempotency: 2_000 } }, [5, 2]],
-  [{ shareBytes: 1_000, featureLevel: 5 }, [8, 8]],
 ])("with %j, two identities get %j idempotency keys, and repeats are answered", (parameters, counts) => {
   const stage = store(parameters);
   expect(["ann", "bob"].map((name) => repeat(8, (round) => call(stage, keyed(round), name)))).toEqual(counts);
@@ -238,18 +220,18 @@ test("full disks refuse a new lease, and let an old one expire", () => {
   expect(stage.state.time.scheduled).toBe(0);
 });
 
-test("small disks bring checkpoints forward from level 6", () => {
-  const stages = [store({}), onDisks(store({}), 40 * MIB), onDisks(store({ featureLevel: 5 }), 40 * MIB)];
+test("small disks bring checkpoints forward", () => {
+  const stages = [store({}), onDisks(store({}), 40 * MIB)];
   const works = stages.map(({ state }) => new CheckpointWork(32 * MIB, state.quota));
   for (const work of works) work.add(5 * MIB, 1, 0, 1);
-  expect(works.map((work) => work.isCheckpointDue)).toEqual([false, true, false]);
+  expect(works.map((work) => work.isCheckpointDue)).toEqual([false, true]);
 });
 
-test("nearly full disks take a checkpoint after 16 MiB of batches from level 9", () => {
-  const stages = [store({}), onDisks(store({}), 900 * MIB), onDisks(store({ featureLevel: 8 }), 900 * MIB)];
+test("nearly full disks take a checkpoint after 16 MiB of batches", () => {
+  const stages = [store({}), onDisks(store({}), 900 * MIB)];
   const works = stages.map(({ state }) => new CheckpointWork(32 * MIB, state.quota));
   for (const work of works) work.add(16 * MIB, 1, 0, 1);
-  expect(works.map((work) => work.isCheckpointDue)).toEqual([false, true, false]);
+  expect(works.map((work) => work.isCheckpointDue)).toEqual([false, true]);
 });
 
 test("a chosen retention may exceed the quota, and idempotency records leave half of small disks to the data", () => {

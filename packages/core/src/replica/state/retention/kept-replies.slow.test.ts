@@ -10,8 +10,8 @@ function reply(timestamp: number, seq: number, bytes = 1_000): KeptReply {
   return { timestamp, request: "r".repeat(32), ...place, results: [new Uint8Array(bytes)] };
 }
 
-const pagesOf = (table: ClientTable): Uint8Array[] =>
-  Array.from({ length: table.pageCount }, (_, index) => table.page(index));
+const recordsOf = (table: ClientTable): Uint8Array[] =>
+  table.takeRecords(true).flatMap(([, record]) => record?.slice() ?? []).sort(Buffer.compare);
 
 /** Room for about ten replies of all clients together. */
 const ROOM = 13_200;
@@ -35,20 +35,20 @@ test("a replica that got the state goes on forgetting the same ones as those tha
   const one = open();
   for (let seq = 1; seq <= 25; seq += 1) one.record(client((seq * 5) % 7), reply(seq, seq, 100 * seq));
   const other = open();
-  other.load(pagesOf(one));
+  other.loadRecords(recordsOf(one));
   for (let seq = 26; seq <= 60; seq += 1) {
     for (const table of [one, other])
       table.record(client((seq * 3) % 7), reply(seq, seq, (seq * 977) % 3_000));
-    expect(pagesOf(other)).toEqual(pagesOf(one));
+    expect(recordsOf(other)).toEqual(recordsOf(one));
   }
 });
 
-test("a page from which a reply was forgotten is saved anew", () => {
+test("a record from which a reply was forgotten is saved anew", () => {
   const table = open();
   for (let seq = 1; seq <= 10; seq += 1) table.record(client(seq), reply(1, seq));
-  table.takeDirty();
+  table.takeRecords(false);
   table.record(client(11), reply(1, 11));
-  expect(table.takeDirty()).toEqual([1, 11]);
+  expect(table.takeRecords(false).map(([each]) => each)).toEqual([client(11), client(1)]);
 });
 
 test("the kept replies have one bound for any number of clients", () => {
