@@ -184,7 +184,6 @@ const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [RefusalCode.Superseded, "a later request of this client has executed"],
   [RefusalCode.Busy, "too many requests are waiting (parameters intakeBytesMax and pipeline of the genesis)"],
   [RefusalCode.Malformed, "the request is above a limit"],
-  [RefusalCode.TooManyClients, "the cluster has as many clients as it takes"],
   [RefusalCode.NoHome, "the coordinator of this client serves nobody now"],
   [RefusalCode.Expired, "the cluster no longer remembers whether this request has executed"],
   [RefusalCode.TooFarAhead, "the request's timestamp is too far ahead"],

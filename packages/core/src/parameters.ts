@@ -1,13 +1,13 @@
 import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "./kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL } from "./kernel/rules.ts";
 
 /** The kinds of stored bytes that the parameter `retention` limits. */
 export const RETAINED_KINDS = ["compacted", "events", "replies", "idempotency", "log", "audit"] as const;
 
 /** A size for each kind of stored bytes that does not have its default. */
 export type Retentions = { readonly [Kind in (typeof RETAINED_KINDS)[number]]?: number | undefined } & {
-  /** The events up to this number are erased. From feature level 8. */
+  /** The events up to this number are erased. */
   readonly eventsAfter?: number | undefined;
 };
 
@@ -31,8 +31,8 @@ export interface Parameters {
   /**
    * A checkpoint comes before the end of the period once batches of this total size have executed since the
    * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. A
-   * checkpoint also comes after an eighth as many [units of work](limits.md#work). From feature level 9, that is
-   * a sixteenth, and the bytes count once for each 128 MiB of state, at least once and at most four times. If
+   * checkpoint also comes after a sixteenth as many [units of work](limits.md#work).
+   * The bytes count once for each 128 MiB of state, at least once and at most four times. If
    * absent, only slots count.
    */
   readonly checkpointBytes?: number | undefined;
@@ -100,11 +100,7 @@ export interface Parameters {
    * 1).
    */
   readonly slowReplicas: number;
-  /**
-   * First slot of the global order whose checkpoint uses the state tree, where the cost of a checkpoint
-   * depends only on the changes. If absent, as in clusters created without the tree, no checkpoint uses it
-   * until `destiny upgrade`.
-   */
+  /** The first slot whose state is a tree. It must be 0; only descriptions of past epochs have other values. */
   readonly treeFrom?: SequenceNumber | undefined;
   /** Number of the newest events that are kept; 5,000,000 if absent. Up to an eighth more are stored. */
   readonly eventsKept?: number | undefined;
@@ -142,35 +138,23 @@ export interface Parameters {
   readonly featureLevel?: number | undefined;
   /** The feature level at which the version of a user's service came into force. See {@link versionLevelOf}. */
   readonly versionLevel?: number | undefined;
-  /**
-   * The feature level whose rules the service's version keeps, if that version names none and was in force
-   * before level 6.
-   */
+  /** Occurs in stored descriptions of epochs, and has no effect. */
   readonly serviceLevel?: number | undefined;
-  /**
-   * The feature level at which the service's version entered the realm. From level 7, a version with the rules
-   * "0.5" or earlier runs outside the realm if this is absent. `destiny upgrade --enter-realm` sets it.
-   */
+  /** Occurs in stored descriptions of epochs, and has no effect. */
   readonly realmLevel?: number | undefined;
-  /**
-   * Whether a version outside the realm runs `initial` with the founding data at each start, as in a cluster's
-   * first epoch. A raise that ends that epoch sets it.
-   */
+  /** Occurs in stored descriptions of epochs, and has no effect. */
   readonly repeatsInitial?: boolean | undefined;
   /**
-   * Whether a version that is edited in place shares its globals with the versions that it contains, as at level 7.
-   * A raise sets it for the running version, and so does a version file of 0.7.0.
+   * Whether a version that is edited in place shares its globals with the versions that it contains. Only a
+   * migrated cluster has it, until its next raise.
    */
   readonly sharedGlobals?: boolean | undefined;
   /**
    * The feature level at which the service's version came into force, if that level counted no sizes. Its calls then
-   * have more room for work that grows with a value. A raise sets it, and the next version drops it.
+   * have more room for work that grows with a value. Only a migrated cluster has it, until its next raise.
    */
   readonly limitsLevel?: number | undefined;
-  /**
-   * The feature level whose limits of storage a raised cluster keeps: the quota, the shares and the disks lower no
-   * retention. `destiny upgrade --limit-storage` drops it.
-   */
+  /** Occurs in stored descriptions of epochs. An epoch that has it runs only after `destiny migrate`. */
   readonly storageLevel?: number | undefined;
   /**
    * Whether accesses to collections count as no work. Founding and upgrades set it for a version that runs
@@ -313,5 +297,5 @@ export function checkParameters(parameters: Parameters): void {
 
 /** Whether replicas may rely on the service's realm. Outside it, queries share modules' variables with commands. */
 export function reliesOnRealm(parameters: Partial<Parameters> = {}): boolean {
-  return rulesOf(parameters).serviceRealm && parameters.uncountedCollections !== true;
+  return parameters.uncountedCollections !== true;
 }

@@ -41,7 +41,6 @@ test.each<[string, string, () => Promise<unknown>]>([
   ["the removal of the key", "NOT_ADMITTED", () => put(failing(new RemovedError()))],
   ["an expired request", "TIMEOUT", () => put(failing(errorOfRefusal(RefusalCode.Expired, [0, 1])))],
   ["a refusal of the key of a sent request", "NOT_ADMITTED", () => put(refusing(RefusalCode.NotAdmitted))],
-  ["a refusal by a full table of clients", "REFUSED", () => put(refusing(RefusalCode.TooManyClients))],
   ["a refusal of a later version", "REFUSED", () => put(refusing(99 as RefusalCode))],
   [
     "an abort with another call's error",

@@ -306,7 +306,6 @@ test.each([
   [new RefusedError(RefusalCode.Malformed, []), 413, "too-large"],
   [new RefusedError(RefusalCode.Busy, [1]), 503, "busy"],
   [errorOfRefusal(RefusalCode.NotAdmitted, [1, 2]), 504, "unknown-outcome"],
-  [errorOfRefusal(RefusalCode.TooManyClients, [1, 2]), 504, "unknown-outcome"],
   [errorOfRefusal(RefusalCode.TooFarAhead, [1, 2]), 504, "unknown-outcome"],
   [new Error("secret particulars"), 500, "internal"],
 ])("%s is answered with %i %s", async (error, status, code) => {

@@ -104,7 +104,7 @@ export class LyingServers {
     const moveTo = random.below(harness.faults.n + 1);
     return {
       type: "notice",
-      notice: { client, latest: 0, assigns: true, crowded: false, queue, moveTo, lacks, passed },
+      notice: { client, latest: 0, assigns: true, queue, moveTo, lacks, passed },
     };
   }
 

@@ -47,7 +47,7 @@ function readChunks(input: Uint8Array): Uint8Array | null {
 const bodyOf = (frame: Uint8Array): Uint8Array => frame.subarray(HEADER_BYTES);
 const chunkStart = (restBytes: number): Uint8Array =>
   flow.encodeChunkStart({ lane: 1, bytes: 5, restBytes, waitingBytes: 9, asksForAck: true });
-const notice = { client: DIGEST, latest: 7, assigns: true, crowded: false };
+const notice = { client: DIGEST, latest: 7, assigns: true };
 const queue = { wait: 5_000, batchBytes: 4_096, isProgressing: true };
 
 /** The parsers of this target. */

@@ -28,7 +28,7 @@ export class GatedStage extends SessionStage {
   }
 
   tell(replica: ReplicaId, members: Partial<Notice> = {}): void {
-    const notice = { client: this.client, latest: 0, assigns: this.#assigns, crowded: false, queue: IDLE };
+    const notice = { client: this.client, latest: 0, assigns: this.#assigns, queue: IDLE };
     this.session.notice(replica, { ...notice, ...members }, this.now);
   }
 

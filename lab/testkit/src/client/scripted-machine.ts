@@ -60,7 +60,7 @@ export class ScriptedMachine {
         onAssign: () => undefined,
         coordinatorOf: () => 0,
         admits: () => this.admits,
-        noticeFor: (client) => ({ client, latest: 0, assigns: false, crowded: false }),
+        noticeFor: (client) => ({ client, latest: 0, assigns: false }),
         reads: {
           isSigned: async () => true,
           open: (read) => void this.reads.push(read),

@@ -104,8 +104,8 @@ export class SessionStage {
   }
 
   /** The replica says which of the client's timestamps have passed. */
-  notice(replica: ReplicaId, latest: number, assigns = true, crowded = false): void {
-    this.session.notice(replica, { client: this.client, latest, assigns, crowded }, this.now);
+  notice(replica: ReplicaId, latest: number, assigns = true): void {
+    this.session.notice(replica, { client: this.client, latest, assigns }, this.now);
   }
 
   down(replica: ReplicaId): void {

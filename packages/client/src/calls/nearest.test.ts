@@ -38,7 +38,7 @@ async function replicasAt(
         isProgressing: false,
         ...(crowded.includes(id) && { isContended: true as const }),
       };
-      const notice = { client, latest: 0, assigns, crowded: false, queue };
+      const notice = { client, latest: 0, assigns, queue };
       send(encodeFrame(encodeNotice(notice)));
       const welcome = (): void => send({ type: "welcome", replica: id, coordinator });
       if (millis[id] === 0) welcome();

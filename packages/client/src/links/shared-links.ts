@@ -84,7 +84,7 @@ export class SharedLinks {
       notice: (from, notice) => {
         notify((each) => each.notice(from, notice));
         const { moveTo: _advice, uploadWait: _answer, ...lasting } = notice;
-        latest.notice = (each) => each.notice(from, { ...lasting, crowded: false });
+        latest.notice = (each) => each.notice(from, lasting);
       },
       message: (from, reply) => {
         for (const each of users) each.message(from, reply);

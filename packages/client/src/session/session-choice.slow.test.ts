@@ -80,11 +80,7 @@ test("a coordinator that holds a request is left after 2.5 s, whatever progress 
   const queue = { wait: 0, batchBytes: 0, isProgressing: true };
   const coordinators = [1, 2, 3].map(() => {
     stage.pass(1_000);
-    stage.session.notice(
-      0,
-      { client: stage.client, latest: 0, assigns: true, crowded: false, queue },
-      stage.now,
-    );
+    stage.session.notice(0, { client: stage.client, latest: 0, assigns: true, queue }, stage.now);
     return stage.session.coordinator;
   });
   expect(coordinators).toEqual([0, 0, NEXT]);
@@ -194,11 +190,7 @@ function advise(
   moveTo: ReplicaId,
   from = stage.session.coordinator ?? 0,
 ): ReplicaId | null {
-  stage.session.notice(
-    from,
-    { client: stage.client, latest: 0, assigns: true, crowded: false, moveTo },
-    stage.now,
-  );
+  stage.session.notice(from, { client: stage.client, latest: 0, assigns: true, moveTo }, stage.now);
   stage.takeSent();
   return stage.session.coordinator;
 }

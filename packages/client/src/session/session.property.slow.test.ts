@@ -66,7 +66,6 @@ class Chaos {
       client,
       latest: 0,
       assigns: random.chance(0.8),
-      crowded: false,
       queue: random.chance(0.5) ? IDLE : CONTENDED,
       uploadWait: random.below(2) * 1e6,
       lacks: this.#seen.map(({ digest }) => digest),

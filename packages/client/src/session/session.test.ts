@@ -334,7 +334,6 @@ test("an expired request is never signed again, and its outcome is unknown", () 
 test.each([
   [RefusalCode.NotAdmitted, true],
   [RefusalCode.Malformed, false],
-  [RefusalCode.TooManyClients, true],
   [RefusalCode.TooFarAhead, true],
 ])(
   "refusal %d: one replica's word makes us ask the others, and enough settle it",

@@ -72,11 +72,6 @@ export const DELETION_LIMITS = {
 
 /** Limits of the requests of etcd's API. They decide results, so a change needs a feature level. */
 export const ETCD_LIMITS = {
-  /**
-   * At feature level 4, the maximum size of a put's key and value together, so that both fit into a page of a
-   * range.
-   */
-  entryBytesMax: 260_000,
   /** The maximum number of comparisons and steps in a transaction, with all nested transactions. */
   partsMax: 1024,
   /** The maximum number of independent puts in one operation. */
@@ -92,6 +87,4 @@ export const ETCD_LIMITS = {
   pageWorkMax: 40_000,
   /** The most changes that one transaction undoes without the index of versions. */
   historyChangesMax: 100_000,
-  /** At feature level 4, the maximum size of the history: 32 MiB. */
-  historyBytesMax: 33_554_432,
 } as const;

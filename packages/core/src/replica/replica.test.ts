@@ -112,9 +112,7 @@ class Stage {
   readonly replica: Replica;
   orderer!: InstantOrderer;
 
-  constructor(
-    options: { soleCoordinator?: number; clientsMax?: number; pipeline?: number } = {},
-  ) {
+  constructor(options: { soleCoordinator?: number; clientsMax?: number; pipeline?: number } = {}) {
     const { soleCoordinator = null, clientsMax = 10, pipeline = 4 } = options;
     const ordering: OrderingProtocol = {
       name: "instant",

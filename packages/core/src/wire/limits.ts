@@ -35,7 +35,7 @@ export const LIMITS = {
   /** The maximum size of one command's result: 256 KiB. */
   resultBytesMax: 262_144,
   /**
-   * From feature level 5, the maximum size of an operation of the store, of its result, and of its events:
+   * The maximum size of an operation of the store, of its result, and of its events:
    * 1.75 MiB. An operation or a result above the usual limit needs a request of its own
    * (docs/adr/result-budgets.md).
    */

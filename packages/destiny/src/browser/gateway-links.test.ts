@@ -85,7 +85,7 @@ test("what a gateway could make up on its own never reaches the client", async (
   const gateway = await openGateway();
   const { events, link } = openLinks([gateway.url]);
   await eventually(() => expect(gateway.streams).toHaveLength(1));
-  gateway.send(0, encodeNotice({ client, latest: 2 ** 48 - 1, assigns: true, crowded: false }));
+  gateway.send(0, encodeNotice({ client, latest: 2 ** 48 - 1, assigns: true }));
   gateway.say(0, { type: "welcome", replica: 0, coordinator: 2 });
   gateway.say(0, cluster.plain(asked));
   gateway.say(0, cluster.refusal(asked, RefusalCode.Superseded));
@@ -190,7 +190,7 @@ test("a page asks for reports, and gets only those of the gateway through which 
   const wish = Buffer.from(encodeRelayed({ replica: TAKES_REPORTS, message: new Uint8Array(0) }));
   await eventually(() => expect(first.state.body.includes(wish)).toBe(true));
   const queue = { wait: 0, batchBytes: 0, isProgressing: false };
-  const notice = { client, latest: 0, assigns: true, crowded: false };
+  const notice = { client, latest: 0, assigns: true };
   first.say(0, "cut");
   first.send(0, encodeNotice({ ...notice, queue }));
   await eventually(() => expect(second.streams).toHaveLength(1));

@@ -184,8 +184,8 @@ export class GatewayLinks {
 
   /** The client gets only the notices of the gateway through which the link is up. */
   #onNotice(gateway: Gateway, replica: ReplicaId, notice: Notice): void {
-    const { client, latest, assigns, crowded, queue } = notice;
-    gateway.notices.set(replica, { client, latest, assigns, crowded, ...(queue && { queue }) });
+    const { client, latest, assigns, queue } = notice;
+    gateway.notices.set(replica, { client, latest, assigns, ...(queue && { queue }) });
     const path = this.#paths.get(replica);
     if (path?.up === true && this.#gateways[path.gateway] === gateway)
       path.user.events.notice(replica, notice);

@@ -143,7 +143,6 @@ function httpErrorOfRefusal(error: RefusedError): HttpError {
     case RefusalCode.Malformed:
       return new HttpError(413, "too-large", error.message);
     case RefusalCode.Busy:
-    case RefusalCode.TooManyClients:
       return new HttpError(503, "busy", error.message, RETRY_HEADERS);
     default:
       return new HttpError(502, "refused", error.message);

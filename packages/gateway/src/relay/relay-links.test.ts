@@ -22,7 +22,6 @@ const notice = {
   client,
   latest: 0,
   assigns: true,
-  crowded: false,
   queue: { wait: 0, batchBytes: 0, isProgressing: false },
 };
 

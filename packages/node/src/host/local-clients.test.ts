@@ -43,7 +43,7 @@ async function bed(isTrusted: boolean) {
   );
   onTestFinished(() => client.close());
   const requests: Request[] = [];
-  const notices = { of: (id: string) => ({ client: id, latest: 0, assigns: true, crowded: false }) };
+  const notices = { of: (id: string) => ({ client: id, latest: 0, assigns: true }) };
   const replica = { notices, gate: { forget: vi.fn() }, coordinatorOf: () => 0 };
   const driver = {
     submit: (request: Request) => requests.push(request),

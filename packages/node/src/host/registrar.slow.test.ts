@@ -113,7 +113,7 @@ async function dial(users: Registrar) {
     onAssign() {},
     onSubmit: () => true,
     report() {},
-    noticeFor: (client) => ({ client, latest: 0, assigns: true, crowded: false }),
+    noticeFor: (client) => ({ client, latest: 0, assigns: true }),
   });
   onTestFinished(() => server.close());
   const socket = connect({

@@ -87,8 +87,8 @@ export type EtcdAnswer =
   | { readonly type: "size"; readonly size: StateSize }
   | { readonly type: "done" | "indexing" }
   /**
-   * The request has not run, because of a pending deletion. Gateways of 0.4.0 repeat a request only for the
-   * tag of `indexing`, so both answers have that tag. A store that is indexing has no revision yet.
+   * The request has not run, because of a pending deletion. This answer has the tag of `indexing`, and differs
+   * by its revision, which a store that is indexing lacks.
    */
   | { readonly type: "deleting" }
   | { readonly type: "located"; readonly after: number; readonly compacted: number }

@@ -119,13 +119,13 @@ test("access rules cover every branch, comparisons, watches, compaction and the 
 });
 
 test("a page of sizes lists 170 large values, since it reads none of them", () => {
-    const store = new StoreInMemory();
-    for (let i = 100; i < 270; i += 1) ask(store, steps(put(`${i}`, LARGE)));
-    const revision = ask(store, steps(put("100"))).revision - 1;
-    const page = { type: "page", keys: prefix(""), revision, take: 999 } as const;
-    const entries = Array(170).fill({ value: Uint8Array.of(0x90, 0xd0, 3, 0) });
-    expect(ask(store, { ...page, withValues: "sizes" }).answer).toMatchObject({ results: [{ entries }] });
-    expect(ask(store, { ...page, withValues: true }).answer).toMatchObject({ results: [{ count: 7 }] });
+  const store = new StoreInMemory();
+  for (let i = 100; i < 270; i += 1) ask(store, steps(put(`${i}`, LARGE)));
+  const revision = ask(store, steps(put("100"))).revision - 1;
+  const page = { type: "page", keys: prefix(""), revision, take: 999 } as const;
+  const entries = Array(170).fill({ value: Uint8Array.of(0x90, 0xd0, 3, 0) });
+  expect(ask(store, { ...page, withValues: "sizes" }).answer).toMatchObject({ results: [{ entries }] });
+  expect(ask(store, { ...page, withValues: true }).answer).toMatchObject({ results: [{ count: 7 }] });
 });
 
 test("a request that is cut short or above a limit, a write as a query and an expiry are malformed", () => {
@@ -164,7 +164,7 @@ test("a long range ends early if it can be continued, and is refused between wri
     ],
   });
   for (const key of "cdefgh") ask(store, steps(put(key, LARGE)));
-const before = store.dump();
+  const before = store.dump();
   expect(() => ask(store, steps(put("i"), range("")))).toThrow(/LIMIT_EXCEEDED/);
   expect(store.dump()).toEqual(before);
 });
@@ -260,7 +260,6 @@ test("a receipt shows a request and its result as plain data", () => {
   });
   expect(describeResult(operation, new StoreInMemory().apply(operation))).toMatchObject({ revision: 2 });
 });
-
 
 test("a value of 1.5 MiB has a page of its own, in ranges at any revision and in a list of changes", () => {
   const store = new StoreInMemory();

@@ -74,7 +74,7 @@ function trim(store: StoreInMemory, compactedBytesKept: number): void {
 /** The units of work of a query. */
 function workOf(store: StoreInMemory, request: EtcdRequest): number {
   const work = { units: 0 };
-  store.service.query(encodeEtcdRequest(request), { work} as Invocation);
+  store.service.query(encodeEtcdRequest(request), { work } as Invocation);
   return work.units;
 }
 
@@ -148,7 +148,7 @@ class Comparison {
   compact(): void {
     this.#compacted += 1 + this.#random.below(Math.ceil((this.#revision - this.#compacted) / 2));
     ask(this.store, { type: "compact", revision: this.#compacted }, "done");
-     trim(this.store, this.#random.below(2) * 50_000);
+    trim(this.store, this.#random.below(2) * 50_000);
     ask(this.store, steps(range(ALL, this.#compacted - 1)), "failed");
   }
 
@@ -207,7 +207,7 @@ test.each(testSeeds([1, 2]))(
     for (let round = 0; round < 14; round += 1) {
       if (round === 11) pair.restore();
       for (let i = 0; i < 25; i += 1) {
-        if (i % 8 === 0 ) pair.watch();
+        if (i % 8 === 0) pair.watch();
         pair.read();
         pair.write();
       }

@@ -36,8 +36,8 @@ export function* undone(keys: Iterable<PastKey>, changes: readonly PastChange[])
 }
 
 /**
- * Gives the committed keys of an interval as they were at a position, after which all changes are of feature
- * level 5. A key's search begins at its first indexed change after the position, or else at its newest
+ * Gives the committed keys of an interval as they were at a position, after which all changes follow
+ * `indexedAfter`. A key's search begins at its first indexed change after the position, or else at its newest
  * version. Each version names the revision that has the one before.
  */
 export function* rewound(

@@ -90,18 +90,12 @@ export interface TimeStatus {
   readonly clocksDisagree: boolean;
   /**
    * How far the agreed time is ahead of this replica's clock; 0 up to twice the tolerance. The agreed time
-   * stands still while it is ahead of the clocks. Absent before version 0.4.0.
+   * stands still while it is ahead of the clocks.
    */
   readonly aheadMillis?: number;
-  /**
-   * How far this replica's clock has jumped ahead, while the replica ignores the jump; otherwise 0. Absent
-   * before version 0.4.0.
-   */
+  /** How far this replica's clock has jumped ahead, while the replica ignores the jump; otherwise 0. */
   readonly jumpMillis?: number;
-  /**
-   * By how much outages have extended leases since the genesis. Present for the key-value store from feature
-   * level 5.
-   */
+  /** By how much outages have extended leases since the genesis. Present for the key-value store. */
   readonly leaseExtensionMillis?: number;
 }
 

@@ -201,7 +201,7 @@ test("a request of a client that is not admitted has no effect", () => {
 
 test("of an auditor that is no client, only the requests of an export execute", () => {
   const history = { isClosed: true, trustedReaders: new Set([a]) };
-  const stage = new Stage({  clientPolicy: { type: "list", clients: new Set(), history } });
+  const stage = new Stage({ clientPolicy: { type: "list", clients: new Set(), history } });
   const checkpoint = [254];
   const barrier = [255];
   for (const operations of [[[COMMAND, 1]], [[QUERY]], [barrier, [COMMAND, 1]], [[...barrier, 1]]])
@@ -210,7 +210,6 @@ test("of an auditor that is no client, only the requests of an export execute", 
   expect(stage.run(0, request(a, 1, checkpoint), request(a, 2, barrier))?.answered).toHaveLength(2);
   expect([stage.asked, stage.executor.checkpointRequests]).toEqual([[], 1]);
 });
-
 
 test("a service that throws fails that command alone, and says no more than why", () => {
   const stage = new Stage();
@@ -280,10 +279,10 @@ test("a request is skipped until its predecessor has executed, and can then be o
 });
 
 test("two sessions of a listed key execute with equal timestamps", () => {
-    const stage = new Stage({ clientPolicy: { type: "list", clients: new Set([a]) }, partitioned: false });
-    const senders = [a + "1".repeat(16), a + "2".repeat(16), client("b") + "3".repeat(16)];
-    const requests = senders.map((sender, index) => request(sender, 1, [COMMAND, index + 1]));
-    stage.run(0, ...requests);
-    stage.run(0, ...requests);
-    expect(stage.asked).toEqual(["apply 1", "apply 2"]);
+  const stage = new Stage({ clientPolicy: { type: "list", clients: new Set([a]) }, partitioned: false });
+  const senders = [a + "1".repeat(16), a + "2".repeat(16), client("b") + "3".repeat(16)];
+  const requests = senders.map((sender, index) => request(sender, 1, [COMMAND, index + 1]));
+  stage.run(0, ...requests);
+  stage.run(0, ...requests);
+  expect(stage.asked).toEqual(["apply 1", "apply 2"]);
 });

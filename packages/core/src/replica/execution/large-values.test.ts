@@ -2,7 +2,6 @@ import { hash } from "node:crypto";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { Verdict } from "../../agreement/agreement.ts";
-import { rulesOf } from "../../kernel/rules.ts";
 import { encodeEtcdRequest } from "../../key-value/etcd/requests.ts";
 import { encodeGet } from "../../key-value/key-value.ts";
 import { LARGE_VALUE_BYTES_MAX } from "../../key-value/limits.ts";
@@ -11,16 +10,12 @@ import { judgeBatch } from "../../ordering/batch-validity.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import type { Service } from "../../service/interface/service.ts";
 import { PagedMap } from "../../service/storage/paged-map.ts";
-import { HotNodes } from "../../state-tree/hot-nodes.ts";
-import { MemoryNodes } from "../../state-tree/node-store.ts";
 import { decodeOutcome, OutcomeCode } from "../../wire/clients/reply.ts";
 import { Request } from "../../wire/clients/request.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { encodeBatch, isWellFormedBatch } from "../../wire/peers/batch.ts";
 import { Value } from "../../wire/value.ts";
-import { TreeForm } from "../checkpoints/forms/tree-form.ts";
 import { RequestQueue } from "../intake/request-queue.ts";
-import { ClientTable } from "../state/clients/client-table.ts";
 import { OperationRunner } from "./operation-runner.ts";
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
@@ -107,4 +102,3 @@ test("another service keeps the usual limits of operations and results", () => {
   expect(run(service, new Uint8Array(operationBytesMax))).toEqual([OutcomeCode.ResultTooLarge]);
   expect(run(service, new Uint8Array(operationBytesMax + 1))).toEqual([OutcomeCode.Malformed]);
 });
-

@@ -54,7 +54,7 @@ export class ClientNotices {
     const latest = this.latestOf(client);
     const assigns = this.#parts.orderer.routing.partitioned;
     this.#parts.handler.gate.onNotice(client);
-    return { client, latest, assigns, crowded: false, queue: this.#report(client) };
+    return { client, latest, assigns, queue: this.#report(client) };
   }
 
   /** Sends a client its present notice, with these members added. */

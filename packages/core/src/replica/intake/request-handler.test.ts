@@ -44,7 +44,7 @@ class Stage {
   isMoving = true;
   now = 0;
 
-  constructor(sole: number | null = 0,  isGated = false) {
+  constructor(sole: number | null = 0, isGated = false) {
     this.sole = sole;
     const stage = this;
     const { time, turns } = createExecutionState({
@@ -349,7 +349,6 @@ test("a replica's own request is no predecessor", () => {
   stage.handler.submit(successor(ready.timestamp, ready.timestamp + 1));
   expect(stage.replies).toMatchObject([{ code: RefusalCode.Busy }]);
 });
-
 
 test.each([
   [false, [3]],

@@ -16,7 +16,7 @@ export type OnFound = (result: OrderPosition | Error, reason: ReadReason) => voi
 export interface BarrierFinderOptions {
   /** Submits an operation as a client of the cluster, and calls `done` later with the verified position. */
   readonly submit: (operation: Uint8Array, done: OnOrdered) => void;
-  /** The running replica, if any. It has no polls below feature level 4. */
+  /** The running replica, if any. It has no polls if its driver gives it no `runId`. */
   readonly source: () => { readonly polls?: PollSource | undefined } | null;
   /** A monotonic clock in milliseconds. Only speed depends on it. */
   readonly now: () => number;

@@ -46,8 +46,8 @@ test("f peers that agree with a wrong result do not hide it", () => {
 test("false shares stop no replica, and cause at most one immediate question", () => {
   const share = new ExecSig({ seq: 1, entry: 0, root: "b".repeat(32), share: new Uint8Array(0) });
   const { comparison, sent } = open(1);
-for (let count = 0; count < 4; count += 1) comparison.onOtherRoot(share);
-expect(sent()).toHaveLength(1);
+  for (let count = 0; count < 4; count += 1) comparison.onOtherRoot(share);
+  expect(sent()).toHaveLength(1);
 });
 
 test("a replica asks until n − f − 1 peers have compared all entries", () => {

@@ -18,9 +18,7 @@ export interface ReplicaOptions extends Omit<ExecutionStateOptions, keyof StateH
   readonly replies: ExecutionStateOptions["replies"];
   /**
    * Whether a client also gets a plain reply from this replica as soon as its request has executed. That is
-   * for a client that trusts this replica, and for one that may lack the keys that verify proofs, because an
-   * upgrade has turned the cluster's plain replies into proven ones. The function may return different values
-   * at different replicas.
+   * for a client that trusts this replica, so the function may return different values at different replicas.
    */
   readonly needsPlainReplies?: ((client: Digest) => boolean) | undefined;
   /**

@@ -6,7 +6,7 @@ import type { SuperiorParts } from "./superior.ts";
 
 /** The parts of a replica that set timers of the root instance. */
 export interface TimedParts
-  extends Pick<SuperiorParts, "pump" | "checkpointer" | "reads" | "queries" | "proofs" | "handler"> {
+  extends Pick<SuperiorParts, "pump" | "checkpointer" | "reads" | "queries" | "proofs"> {
   readonly clock: ClockReader;
   readonly batches: BatchSource;
 }

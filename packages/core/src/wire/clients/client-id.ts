@@ -4,8 +4,8 @@ import type { Writer } from "../writer.ts";
 
 /**
  * The sender of one sequence of requests, with one byte in each character: a public key, which is the
- * client's identity, followed by the random id of a client session. Below feature level 5, and for hosts and
- * libraries before 0.5.0, the key stands alone (docs/adr/client-sessions.md).
+ * client's identity, followed by the random id of a client session. In the requests of hosts, and in some
+ * receipts, the key stands alone (docs/adr/client-sessions.md).
  */
 export type ClientId = string;
 
@@ -13,7 +13,7 @@ export type ClientId = string;
 export const SESSION_BYTES = 16;
 
 /**
- * Where earlier versions encode a key, these bytes announce a session. Nobody can find the secret of a key
+ * In place of a key that stands alone, these bytes announce a session. Nobody can find the secret of a key
  * that begins with them.
  */
 const SESSION_MARK = "\xffclient session\xff";
@@ -28,7 +28,7 @@ export const SIGNING_PREFIX = "\xa7sig";
 /** The first bytes of a certified key's session. Its requests never execute as those of a plain key. */
 export const USER_PREFIX = "\xa7usr";
 
-/** Whether the session acts for a user. This has a meaning only from feature level 7. */
+/** Whether the session acts for a user. */
 export function isUserSession(client: ClientId): boolean {
   return client.startsWith(USER_PREFIX, DIGEST_BYTES);
 }

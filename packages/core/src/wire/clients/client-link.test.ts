@@ -8,7 +8,7 @@ import {
   encodeReplicaMessage,
 } from "./client-protocol.ts";
 
-const notice = { client: "c".repeat(32), latest: 2 ** 47, assigns: true, crowded: false };
+const notice = { client: "c".repeat(32), latest: 2 ** 47, assigns: true };
 
 test("a notice is read as it was written, in one spelling", () => {
   const frame = encodeNotice(notice);

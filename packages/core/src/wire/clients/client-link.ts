@@ -53,8 +53,6 @@ export interface Notice {
    * batches.
    */
   readonly assigns: boolean;
-  /** Replicas up to 0.7.0 set this when they are close to overload. Later ones report `isContended`. */
-  readonly crowded: boolean;
   /** Present exactly if the link also carries inquiries. */
   readonly queue?: QueueReport;
   /** The coordinator to which the replica advises the client to move. */
@@ -79,9 +77,10 @@ export function isHeartbeat(frame: Uint8Array): boolean {
 
 /** Encodes a notice. Without `queue`, it has none of the optional members. */
 export function encodeNotice(notice: Notice): Uint8Array {
-  const { client, latest, assigns, crowded, queue, moveTo = NO_REPLICA, lacks = [], passed = [] } = notice;
+  const { client, latest, assigns, queue, moveTo = NO_REPLICA, lacks = [], passed = [] } = notice;
   const out = new Writer(128).u8(PROTOCOL_VERSION).u8(Kind.Notice);
-  writeClient(out, client).u48(latest).u8(Number(assigns)).u8(Number(crowded));
+  // The last byte is unused.
+  writeClient(out, client).u48(latest).u8(Number(assigns)).u8(0);
   if (queue === undefined) return out.finish();
   out.u32(Math.min(Math.ceil(queue.wait), U32_MAX)).u32(Math.ceil(queue.batchBytes));
   out
@@ -99,10 +98,10 @@ export function decodeNotice(frame: Uint8Array): Notice | null {
   const client = readClient(input);
   const latest = input.u48();
   const assigns = readFlag(input);
-  const crowded = readFlag(input);
+  if (input.u8() !== 0) throw new DecodeError("an unused byte that is not zero");
   const report = input.remaining > 0 && readReport(input);
   input.end();
-  return { client, latest, assigns, crowded, ...report };
+  return { client, latest, assigns, ...report };
 }
 
 function readReport(input: Reader): Pick<Notice, "queue" | "moveTo" | "lacks" | "passed" | "uploadWait"> {

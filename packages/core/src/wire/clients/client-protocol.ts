@@ -158,11 +158,7 @@ function readReplicaMessage(input: Reader): ReplicaMessage {
   }
 }
 
-/**
- * `Expired` is encoded as `Busy` with this bit set in the coordinator. Clients before 0.3.0 report a refusal
- * with an unknown code as "not executed". After `Busy` they ignore the coordinator, wait for their deadline
- * and report that the command may have executed.
- */
+/** `Expired` is encoded as `Busy` with this bit set in the coordinator. */
 const EXPIRED_BIT = 0x8000;
 
 function writeRefusal(refusal: Refusal, out: Writer): Writer {

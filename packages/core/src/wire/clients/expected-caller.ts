@@ -3,7 +3,7 @@ import type { Reader } from "../reader.ts";
 import type { Writer } from "../writer.ts";
 
 /**
- * For whom a key means to act. From feature level 8 it is among the signed bytes of a call, because whoever
+ * For whom a key means to act. It is among the signed bytes of a call, because whoever
  * passes on a hello can withhold its certificate (docs/adr/admission.md).
  */
 export interface ExpectedCaller {

@@ -16,7 +16,7 @@ export const NEEDS_SLOT: Digest = "\0".repeat(32);
 
 /**
  * A replica with many feeds offers long waits by this byte, as the question of its answer. A client accepts by
- * the same byte at the end of its next wait. Versions up to 0.6.0 do neither.
+ * the same byte at the end of its next wait.
  */
 export const LONG_WAIT = 1;
 

@@ -45,7 +45,6 @@ export interface PushRequest {
   readonly received: number;
   /** Whether this feed carries the outcomes, and not only their digests. */
   readonly wantsOutcomes: boolean;
-  /** Absent below feature level 8. */
   readonly expected?: ExpectedCaller | undefined;
 }
 

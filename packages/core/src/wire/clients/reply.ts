@@ -60,19 +60,11 @@ export const OutcomeCode = {
   Malformed: 2,
   /** The result is above its limit. */
   ResultTooLarge: 3,
-  /**
-   * The arguments do not fit the schema of the command or query. The text names the member. Only from feature
-   * level 3 on.
-   */
+  /** The arguments do not fit the schema of the command or query. The text names the member. */
   InvalidArguments: 4,
-  /**
-   * The operation has not run, because too many requests wait for their turn. Only from feature level 5 on.
-   */
+  /** The operation has not run, because too many requests wait for their turn. */
   Overloaded: 5,
-  /**
-   * The command would grow the state beyond its quota, the caller's share or the room on the disks. Only from
-   * feature level 5 on.
-   */
+  /** The command would grow the state beyond its quota, the caller's share or the room on the disks. */
   QuotaExceeded: 6,
   /**
    * The idempotency key has the record of another command. This and the next two codes are only for
@@ -88,7 +80,7 @@ export const OutcomeCode = {
    * client sends it again.
    */
   Returned: 10,
-  /** The text is a `UserRefusal`. Only from feature level 7 on. */
+  /** The text is a `UserRefusal`. */
   UserRefused: 11,
   /** The caller lacks the role that the text names. Only for a service with the rules "0.7". */
   Forbidden: 12,
@@ -143,8 +135,6 @@ export const RefusalCode = {
   Busy: 6,
   /** The request exceeds a limit or cannot be decoded. */
   Malformed: 7,
-  /** The client table is full (only where anyone may submit, below feature level 3). */
-  TooManyClients: 8,
   /**
    * The client's coordinator cannot serve the client in the current view of the coordinator's instance.
    * `away` lists other coordinators that cannot serve clients (dqbft.md H25).

@@ -20,7 +20,7 @@ export interface Channel {
   readonly binding: Digest;
 }
 
-/** A client's first message on a connection. Libraries up to 0.5.0 send it without a signature. */
+/** A client's first message on a connection. */
 export interface Hello {
   readonly cluster: Digest;
   readonly client: ClientId;

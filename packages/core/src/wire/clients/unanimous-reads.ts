@@ -40,10 +40,9 @@ export interface QueryBundle {
   readonly nonce: Uint8Array;
   /** Whether the client needs a confirmed position, even if no result has a revision. */
   readonly needsPosition: boolean;
-  /** Whether the client accepts a signature that also covers other bundles. From feature level 9. */
+  /** Whether the client accepts a signature that also covers other bundles. */
   readonly takesPaths?: boolean;
   readonly queries: readonly Uint8Array[];
-  /** Absent below feature level 8, and from libraries up to 0.7.0. */
   readonly expected?: ExpectedCaller | undefined;
 }
 
@@ -228,10 +227,7 @@ export function vouchTree(leaves: readonly VouchLeaf[], hash: Hash): MerkleTree 
   return new MerkleTree(leaves.map(digestOf), hash);
 }
 
-/**
- * The items after a message's first one, at its end. No items take no bytes, so a message about one bundle has
- * the format of the feature levels below 9.
- */
+/** The items after a message's first one, at its end. No items take no bytes. */
 function further<T>(item: fields.Field<T>): fields.Field<readonly T[]> {
   const items = list(item, SHARED_BUNDLES_MAX - 1, DIGEST_BYTES);
   const some = fields.checked(items, ({ length }) => length > 0, "an empty list of further bundles");

@@ -22,7 +22,7 @@ export type IssuerOperation = { readonly organisation: string } & (
 export type UserOperation =
   | { readonly type: "register"; readonly registration: Registration }
   | { readonly type: "signOut" }
-  /** From feature level 8. Asks for the {@link KeyHolder} of the caller's key, or of a key of its organisation. */
+  /** Asks for the {@link KeyHolder} of the caller's key, or of a key of its organisation. */
   | { readonly type: "identify"; readonly key: Digest }
   | IssuerOperation;
 

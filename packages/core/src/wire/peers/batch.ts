@@ -61,7 +61,8 @@ export function encodeBatch(requests: readonly Request[], hash: Hash, isKept = t
 }
 
 /**
- * Returns `hash` with the digests of values of feature level 4. The digest of a long batch is the hash of a
+ * Returns `hash` with the digests of values; batches before feature level 4 have the hash of their bytes.
+ * The digest of a long batch is the hash of a
  * summary, which lists the digest and the signature of each request. A replica needs the requests' digests
  * anyway, so it hashes the commands once instead of twice.
  *
@@ -74,7 +75,7 @@ export function hashingRequestsOnce(hash: Hash, summarisedBytesMin: number = SUM
     const batch = isLong ? (meaning ?? parse(bytes, hash)) : null;
     if (!(batch instanceof Batch && batch.wellFormed))
       return Value.withDigest(bytes, hash(escaped(bytes, hash)));
-    // Versions before feature level 6 cannot parse a budget, and must compute the same digest.
+    // Certified histories have the plain hash for a batch with a budget, so it has no summary.
     const value = batch.requests.some(({ budget }) => budget !== undefined)
       ? Value.withDigest(bytes, hash(bytes))
       : summarised(bytes, batch.requests, hash);

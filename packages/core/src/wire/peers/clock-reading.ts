@@ -15,17 +15,17 @@ export interface ClockReading {
   readonly round: number;
   /** Milliseconds since 1970. */
   readonly clock: number;
-  /** The replica's elapsed time, from feature level 4. Absent if it is the clock minus the agreed offset. */
+  /** The replica's elapsed time. Absent if it is the clock minus the agreed offset. */
   readonly elapsed?: number | undefined;
   /**
-   * From feature level 8, reports that the replica's disk has these attachments. In {@link DISK_ROUND}, `clock`
+   * Reports that the replica's disk has these attachments. In {@link DISK_ROUND}, `clock`
    * then means nothing.
    */
   readonly held?: readonly Digest[] | undefined;
 }
 
 /**
- * The rounds of the agreed time begin at 1. From feature level 5, a reading of this round is a report on the
+ * The rounds of the agreed time begin at 1. A reading of this round is a report on the
  * replica's disk, and its `clock` is the size of state for which that disk has room (docs/adr/quota.md).
  */
 export const DISK_ROUND = 0;

@@ -52,7 +52,7 @@ async function open(limits: Partial<ClientLimits> = {}, port = 0) {
     keyPem: certificate.keyPem,
     epochs: FIRST_EPOCH,
     coordinatorOf: () => 0,
-    noticeFor: (client) => ({ client, latest: 0, assigns: true, crowded: false }),
+    noticeFor: (client) => ({ client, latest: 0, assigns: true }),
     admits: (client) => client !== STRANGER,
     onSubmit: ({ client }) => submitted.push(client) > 0,
     onAssign: () => undefined,

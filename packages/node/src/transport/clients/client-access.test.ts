@@ -75,7 +75,6 @@ async function open(overrides: Partial<ClientServerOptions> = {}) {
       client,
       latest: client.endsWith(EVICTED_SESSIONS) ? 0 : LATEST,
       assigns: true,
-      crowded: false,
       queue: QUEUE,
     }),
     onSubmit: ({ timestamp }) => timestamp !== FORGED,

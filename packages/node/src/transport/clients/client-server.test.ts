@@ -72,7 +72,7 @@ async function open(
     limits,
     epochs: FIRST_EPOCH,
     coordinatorOf: () => 2,
-    noticeFor: (client) => ({ client, latest: 100, assigns: true, crowded: false }),
+    noticeFor: (client) => ({ client, latest: 100, assigns: true }),
     admits: (client) => client !== BOB,
     onSubmit: (request) => bed.submitted.push(request) > 0,
     onAssign: (assign) => void bed.assigned.push(assign),

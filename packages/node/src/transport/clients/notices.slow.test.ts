@@ -13,7 +13,7 @@ import type { ClientFault } from "./options.ts";
 
 const ALICE = numberedClient(1).client;
 const certificate = await createReplicaCertificate({ replica: 1, cluster: "test", hosts: [] });
-const usual: Notice = { client: ALICE, latest: 2 ** 47, assigns: true, crowded: false };
+const usual: Notice = { client: ALICE, latest: 2 ** 47, assigns: true };
 
 let notice: Notice;
 let server: ClientServer;

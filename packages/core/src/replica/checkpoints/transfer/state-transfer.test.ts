@@ -205,13 +205,13 @@ test("if no source has the state, the transfer turns to a newer one and reuses t
   stage.transfer.start();
   for (const asked of stage.asked()) stage.answer(asked);
   const open = stage.asked();
-while (open.length > 0 && (stage.transfer.progress?.pagesDone ?? 0) < 500) {
-stage.answer(open.shift() as Asked);
-open.push(...stage.asked());
-}
-const { pagesDone: done = 0, pages = 0 } = stage.transfer.progress ?? {};
+  while (open.length > 0 && (stage.transfer.progress?.pagesDone ?? 0) < 500) {
+    stage.answer(open.shift() as Asked);
+    open.push(...stage.asked());
+  }
+  const { pagesDone: done = 0, pages = 0 } = stage.transfer.progress ?? {};
   expect(done).toBeGreaterThanOrEqual(500);
-const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(9)));
+  const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(9)));
   stage.newest = next;
   for (const asked of open) stage.decline(asked);
   expect(stage.transfer.progress?.seq).toBe(16);

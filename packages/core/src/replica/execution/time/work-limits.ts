@@ -7,16 +7,16 @@ export const WORK_LIMITS = {
   identityMax: 40_000,
   /** The same for all identities together. */
   totalMax: 120_000,
-  /** From feature level 6, a debt of this size begins a round, which may end before the identity must wait. */
+  /** A debt of this size begins a round, which may end before the identity must wait. */
   earlyRoundDebt: 20_000,
-  /** From feature level 6, an identity is alone after this many rounds without a request of another one. */
+  /** An identity is alone after this many rounds without a request of another one. */
   aloneRounds: 4,
   /** The work of an identity that is alone is divided by this, so it may do as much as all together. */
   aloneDivisor: 3,
   /** Each entry repays this much of every debt, so that a light load needs no rounds. */
   perEntry: 4_000,
   /**
-   * From feature level 8, entries repay no debt above this. A client can have many entries ordered while its long
+   * Entries repay no debt above this. A client can have many entries ordered while its long
    * operation runs, and they would let the next one run before anybody else's request.
    */
   longDebt: 80_000,
@@ -38,7 +38,7 @@ export const WORK_LIMITS = {
   deletionStepMax: 30_000,
 } as const;
 
-/** From feature level 8, the limits of one account's scheduled commands of one function, in units of work. */
+/** The limits of one account's scheduled commands of one function, in units of work. */
 export const QUEUE_LIMITS = {
   /** Other accounts wait for the due commands until these have spent this much. */
   budget: 250_000,

@@ -1,7 +1,7 @@
 import { hash as hashWith } from "node:crypto";
 import { expect, test } from "vitest";
-import { NEWEST_FEATURE_LEVEL } from "../../../kernel/rules.ts";
 import { Random } from "../../../kernel/random.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../../kernel/rules.ts";
 import { collection } from "../../../service/collections/collection.ts";
 import { defineService } from "../../../service/defining/define-service.ts";
 import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
@@ -66,7 +66,7 @@ const queryOf = (call: Json): Uint8Array => encodeOperation(OperationKind.Query,
 
 /** The feeds of a replica that has one client. */
 function bed(service: Service, uncountedCollections = false) {
-service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const seen = { runs: 0, hints: 0, digests: new Map<number, string>(), refusal: 0 };
   const onCall = (): void => {
     seen.runs += 1;

@@ -182,7 +182,6 @@ export class LiveFeeds {
     this.#withOffer((offer) => read.reply(encodeWaitAnswer([], this.#isCrowded, offer)));
   }
 
-  /** Libraries up to 0.8.0 ignore the offer. */
   #withOffer(then: (offer: Uint8Array) => void): void {
     const { keyAgreement, jobs, hash } = this.#options;
     if (keyAgreement === undefined || this.#offer !== undefined) return then(this.#offer ?? NONE);

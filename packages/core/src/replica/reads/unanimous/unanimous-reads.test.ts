@@ -382,7 +382,6 @@ test("a member's tree gives no paths to another member's tree that begins alike"
   }
 });
 
-
 test("malformed and refused bundles do not keep the others of their question from being answered", () => {
   const [first, second, third] = bundlesOf(3) as [CallerBundle, CallerBundle, CallerBundle];
   const malformed = { caller: ALICE, bundle: Uint8Array.of(1) };

@@ -88,7 +88,6 @@ test("short-lived clients make room for each other, and the state does not grow"
   for (let client = 0; client < 3_000; client += 7) expect(stage.run(client, NOW + client)).toBe(false);
 });
 
-
 test("an evicted client's old requests and assignments do not execute after it has come back", () => {
   const stage = new Stage(2);
   expect([stage.run(0, 10), stage.assign(0, 11), stage.run(1, 20), stage.run(2, 30)]).not.toContain(false);
@@ -136,7 +135,7 @@ test("a loaded table has the floor, and evicts the same clients", () => {
     original.part.copyToTree(false);
     loaded.run(100 + client, 2 * NOW + client);
   }
-   loaded.part.load(findPart(original.stored.values()));
+  loaded.part.load(findPart(original.stored.values()));
   expect(loaded.run(0, NOW)).toBe(false);
   original.run(0, NOW);
   for (let client = 20; client < 26; client += 1) {

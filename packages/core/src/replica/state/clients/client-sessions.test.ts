@@ -1,6 +1,5 @@
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
-import { rulesOf } from "../../../kernel/rules.ts";
 import { areValidMoves } from "../../../ordering/batch-validity.ts";
 import { encodeOrderValue, orderListOf } from "../../../ordering/dqbft/order-value.ts";
 import { assignCheck, clientStatementOf } from "../../../wire/clients/client-checks.ts";
@@ -50,8 +49,8 @@ test("the signature of an assignment holds for one session of its key only", () 
 });
 
 test("a proposal with a session's assignment is valid", () => {
-    const request = Object.assign(moveOf(SESSION), { valid: true });
-    const value = Value.of(encodeOrderValue([{ type: "assign", request }], digestOf).bytes, digestOf);
-    expect(orderListOf(value).entries).toMatchObject([{ request: { client: SESSION } }]);
-    expect(areValidMoves([request])).toBe(true);
+  const request = Object.assign(moveOf(SESSION), { valid: true });
+  const value = Value.of(encodeOrderValue([{ type: "assign", request }], digestOf).bytes, digestOf);
+  expect(orderListOf(value).entries).toMatchObject([{ request: { client: SESSION } }]);
+  expect(areValidMoves([request])).toBe(true);
 });

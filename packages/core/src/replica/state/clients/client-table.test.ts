@@ -12,7 +12,10 @@ function reply(timestamp: number, bytes = 10): KeptReply {
 }
 
 const recordsOf = (table: ClientTable): Uint8Array[] =>
-  table.takeRecords(true).flatMap(([, record]) => record?.slice() ?? []).sort(Buffer.compare);
+  table
+    .takeRecords(true)
+    .flatMap(([, record]) => record?.slice() ?? [])
+    .sort(Buffer.compare);
 
 test("a client that was never seen has executed nothing and belongs to the replica that its key says", () => {
   const table = new ClientTable(5, 4);
@@ -53,7 +56,7 @@ test("an assignment needs a higher nonce than the last one", () => {
 test("records say everything, and depend on the state alone", () => {
   const one = new ClientTable(5, 4);
   one.record(client(1), reply(4));
-  one.record(client(65), reply(2)); 
+  one.record(client(65), reply(2));
   one.assign(client(2), 3, 9);
   const other = new ClientTable(5, 4);
   other.assign(client(2), 3, 9);

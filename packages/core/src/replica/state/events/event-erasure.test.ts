@@ -13,7 +13,7 @@ function emptyLog() {
     delete: (key: Uint8Array) => stored.delete(textOf(key)),
   } as unknown as Entries;
   const open = (eventsAfter?: number): EventLog => {
-    const log = new EventLog({  eventsKept: 5_120, retention: { eventsAfter } });
+    const log = new EventLog({ eventsKept: 5_120, retention: { eventsAfter } });
     log.open(entries);
     return log;
   };

@@ -1,5 +1,5 @@
-import { bytes, digest, hash } from "@destiny/testkit/wire/vectors";
 import { putSample } from "@destiny/testkit/state/samples";
+import { bytes, digest, hash } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { Random } from "../../../kernel/random.ts";
 import type { Parameters } from "../../../parameters.ts";
@@ -13,7 +13,9 @@ import { encodeUtf8 } from "../../../wire/utf8.ts";
 import { EventLog } from "./event-log.ts";
 import {
   ALL_EVENTS,
-  decodeEvent, decodeEventPage, decodeEventQuestion,
+  decodeEvent,
+  decodeEventPage,
+  decodeEventQuestion,
   decodeLogFacts,
   type EventQuestion,
   encodeEventQuestion,
@@ -27,7 +29,12 @@ function open(retention: Partial<Parameters> = {}, service: Pick<Service, "mayRe
   const tree = new StateTree(new HotNodes(hash, new MemoryNodes()));
   const log = new EventLog(retention);
   log.open(tree);
-  const source = new EventSource(log, service, { isPending: false }, { epoch: 0, policy: { type: "anyone", clientsMax: 1 } });
+  const source = new EventSource(
+    log,
+    service,
+    { isPending: false },
+    { epoch: 0, policy: { type: "anyone", clientsMax: 1 } },
+  );
   const emit = (count: number, key = "", data = bytes(1, 7)): void => {
     for (let i = 0; i < count; i += 1) log.append({ type: "t", key: encodeUtf8(key), data });
   };
@@ -59,8 +66,8 @@ test("an event larger than an entry comes back whole, and all its entries go whe
   expect(event).toMatchObject({ number: 1, type: "t", key: encodeUtf8("key") });
   expect(Buffer.compare(event?.data ?? bytes(0, 0), data)).toBe(0);
   emit(2);
-log.flush();
-expect([...tree.entries()]).toHaveLength(2);
+  log.flush();
+  expect([...tree.entries()]).toHaveLength(2);
 });
 
 test("the newest events are kept, an eighth more are stored, and only a true expiry is answered", () => {
@@ -77,14 +84,14 @@ test("the newest events are kept, an eighth more are stored, and only a true exp
 
 test("the retention by bytes counts the encoded events, and continues after the log is opened again", () => {
   const { tree, log, emit } = open({ eventBytesKept: 800 });
-emit(20, "", bytes(87, 0));
-log.trim(800);
-log.flush();
+  emit(20, "", bytes(87, 0));
+  log.trim(800);
+  log.flush();
   const again = new EventLog({ eventBytesKept: 800 });
   again.open(tree);
   again.append({ type: "t", key: bytes(0, 0), data: bytes(87, 0) });
-again.trim(800);
-expect([again.count, again.expired, again.deleted]).toEqual([21, 13, 12]);
+  again.trim(800);
+  expect([again.count, again.expired, again.deleted]).toEqual([21, 13, 12]);
 });
 
 test("short events share entries, and stored single events are read and deleted, also across a restore", () => {
@@ -198,9 +205,9 @@ function withWriters() {
   const opened = open({ eventsKept: 1_024, eventBytesKept: 1_048_576 });
   const { log, resolve, page } = opened;
   const write = (writer: number, key: string, size = 1): void => {
-log.append({ type: "t", key: encodeUtf8(key), data: bytes(size, 7) }, String(writer).padEnd(32));
-log.trim(1_048_576);
-};
+    log.append({ type: "t", key: encodeUtf8(key), data: bytes(size, 7) }, String(writer).padEnd(32));
+    log.trim(1_048_576);
+  };
   const watch = (text: string, after: number): number[] | "expired" => {
     const question = resolve(after, prefix(text));
     if (question?.type !== "page") return question === null ? [] : "expired";
@@ -212,9 +219,9 @@ log.trim(1_048_576);
 
 test.each([
   { count: 2_000, size: 1 },
-{ count: 40, size: 100_000 },
+  { count: 40, size: 100_000 },
 ])("after $count events of another writer, a watch still gets its events", (each) => {
-const { write, watch } = withWriters();
+  const { write, watch } = withWriters();
   write(1, "jobs/1");
   write(2, "jobs/2");
   for (let i = 0; i < each.count; i += 1) write(3, `${i % 2 === 0 ? "a" : "z"}/${i}`, each.size);

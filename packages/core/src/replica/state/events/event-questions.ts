@@ -21,12 +21,12 @@ export interface NumberedEvent extends ServiceEvent {
 /**
  * The clients for which a page is complete (docs/adr/readers.md). A page for `everyone` has no bytes if
  * one of its events names readers. A page for a key has the events that the key may read in that epoch. A
- * page without an audience, as released clients ask for it, leaves out all events that name readers.
+ * page without an audience leaves out all events that name readers.
  */
 export type Audience =
   "everyone" | { readonly key: Digest; readonly epoch: number; readonly certified?: CertifiedAudience };
 
-/** One key of a user. From feature level 8, its page also has the events for its roles. */
+/** One key of a user. Its page also has the events for its roles. */
 interface CertifiedAudience {
   readonly key: Digest;
   /** The roles are those of a certificate that was not issued before this time. */

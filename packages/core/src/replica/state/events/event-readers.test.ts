@@ -3,7 +3,6 @@ import { expect, test } from "vitest";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../../state-tree/node-store.ts";
 import { StateTree } from "../../../state-tree/state-tree.ts";
-import { DecodeError } from "../../../wire/reader.ts";
 import { RunningInvocation } from "../../execution/invocation/running-invocation.ts";
 import { EventLog } from "./event-log.ts";
 import {
@@ -22,7 +21,7 @@ const OPEN = { type: "t", key: Uint8Array.of(1), data: Uint8Array.of(7) };
 const RESTRICTED = { ...OPEN, readers: ["bank"] };
 
 function open(tree = new StateTree(new HotNodes(hash, new MemoryNodes()))) {
-  const log = new EventLog({  eventsKept: 512 });
+  const log = new EventLog({ eventsKept: 512 });
   log.open(tree);
   const names = new Map([BANK, REMOVED].map(({ key }) => [key, "bank"]));
   const policy = { type: "list" as const, clients: new Set([BANK.key, OTHER.key]), names };
@@ -52,7 +51,7 @@ test("each audience gets the same page from memory, after a restart, and from th
 });
 
 test("a request for the pages of another key is forbidden", () => {
-const { source } = open();
+  const { source } = open();
   expect([BANK, OTHER].map(({ key }) => source.allows(key, requestOf(BANK)))).toEqual([true, false]);
 });
 
@@ -72,7 +71,7 @@ test("a log still knows of an event with readers after its deletion and a restor
 });
 
 test("an invocation refuses an empty list of readers", () => {
-const invocation = new RunningInvocation({ hash });
-invocation.beginCommand();
-expect(() => invocation.emit({ ...OPEN, readers: [] })).toThrow("readers is empty");
+  const invocation = new RunningInvocation({ hash });
+  invocation.beginCommand();
+  expect(() => invocation.emit({ ...OPEN, readers: [] })).toThrow("readers is empty");
 });

@@ -13,7 +13,7 @@ function mark(fingerprint: number, call: string, version: string): CallMark {
   return new CallMark(
     { key, fingerprint: key, body, former: [], keepSeconds: 1, notAfter: 0 },
     false,
-    digestOf
+    digestOf,
   );
 }
 

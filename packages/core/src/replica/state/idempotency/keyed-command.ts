@@ -35,7 +35,7 @@ export interface KeyedCommand {
   readonly fingerprint: Uint8Array;
   /**
    * Whether the first outcome names where the command has executed. A reply names only where its request has
-   * ended, which is later if another of its commands had to wait. Only from feature level 6 on.
+   * ended, which is later if another of its commands had to wait.
    */
   readonly asksPosition?: boolean;
   /** What the service gets. */

@@ -57,7 +57,7 @@ export interface EpochStateOptions {
 /**
  * The replicated state of a change of epoch (docs/adr/epochs.md): the pending change, who is ready for it,
  * and the slot in which the epoch has ended. Until the first change is accepted, the page holds the roster
- * alone, so the state's digest is as in earlier versions.
+ * alone.
  */
 export class EpochState implements PagedState {
   readonly pageCount = 1;
@@ -102,10 +102,7 @@ export class EpochState implements PagedState {
     return this.#finalSlot !== null;
   }
 
-  /**
-   * What the pending change does to the clients; null if there is none. Below feature level 8, also null if it
-   * alters more than clients and access rules.
-   */
+  /** What the pending change does to the clients; null if there is none. */
   get clientChange(): ClientChange | null {
     return (this.#pending && this.#options.clientChangeOf?.(this.#pending.change)) ?? null;
   }
@@ -162,7 +159,7 @@ export class EpochState implements PagedState {
 
   /**
    * Whether the request is a `Ready`, to which client limits and coordinators do not apply. Before a
-   * cluster's first change it is an ordinary request, as in earlier versions.
+   * cluster's first change it is an ordinary request.
    */
   isReady(request: Request): boolean {
     return (this.#changeSerial > 0 || this.slotsBefore > 0) && readyOf(request) !== null;

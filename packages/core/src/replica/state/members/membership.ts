@@ -110,9 +110,8 @@ export class Membership implements Members, PagedState {
   }
 
   /**
-   * Whether a request signed by `key` counts as an admission, and not as a client's command. Released
-   * versions treat an admission that carries approvals as a command. Those versions can be members of a
-   * cluster without external subsystems, so in such a cluster this version treats it as a command too.
+   * Whether a request signed by `key` counts as an admission, and not as a client's command. An admission
+   * that carries approvals counts as a command in a cluster without external subsystems.
    */
   recognizes({ approved }: Admission, key: Digest): boolean {
     if (this.hostOf(key) === null) return false;

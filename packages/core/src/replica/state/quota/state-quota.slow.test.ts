@@ -165,11 +165,11 @@ test("full disks refuse growth only when f + 1 members report them, also after a
 });
 
 test("full disks take an overwrite that adds an event, and a delete", () => {
-    const stage = store({});
-    run(stage, put("a", 500));
-    stage.execute(report(stage, 0, 0), report(stage, 1, 0));
-    const commands = [put("a", 500), KEEP_HISTORY, put("a", 499), encodeDelete("a")];
-    expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", "ok", "ok"]);
+  const stage = store({});
+  run(stage, put("a", 500));
+  stage.execute(report(stage, 0, 0), report(stage, 1, 0));
+  const commands = [put("a", 500), KEEP_HISTORY, put("a", 499), encodeDelete("a")];
+  expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", "ok", "ok"]);
 });
 
 test("reports count for nothing when replayed in a later epoch, or from a former member", () => {
@@ -181,7 +181,7 @@ test("reports count for nothing when replayed in a later epoch, or from a former
   first.execute(report(first, 1, AMPLE));
   const later = store({}, { after: first, epoch: EPOCH });
   later.execute(...full);
-  expect([replaced, later].map((stage) => run(stage, put("a", 500)))).toEqual([ "ok", "ok"]);
+  expect([replaced, later].map((stage) => run(stage, put("a", 500)))).toEqual(["ok", "ok"]);
 });
 
 test("a replica reports nothing with ample room, repeats a lost report ever more slowly, and withdraws it", () => {
@@ -265,8 +265,10 @@ test.each([
     expect([stage.state.time.scheduled, stage.failures]).toEqual([1, []]);
     const call = request("bob", ++timestamp, [encodeOperation(OperationKind.Command, set("b", 2_000))]);
     expect(stage.run(...timed(2_000, call))).toEqual([[expect.stringContaining(limit)]]);
-stage.run(...timed(2_000, request("ann", ++timestamp, [encodeOperation(OperationKind.Command, set("0", 0))])));
-stage.agree(12_000);
-expect([stage.state.time.scheduled, stage.failures]).toEqual([0, []]);
+    stage.run(
+      ...timed(2_000, request("ann", ++timestamp, [encodeOperation(OperationKind.Command, set("0", 0))])),
+    );
+    stage.agree(12_000);
+    expect([stage.state.time.scheduled, stage.failures]).toEqual([0, []]);
   },
 );

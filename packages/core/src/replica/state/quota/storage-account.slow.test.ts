@@ -74,24 +74,24 @@ test.each([
 });
 
 test("the sessions of an identity with a small share keep few large replies", () => {
-const { clients } = store({ shareBytes: MIB }).state;
-    const reply = { timestamp: 1, request: keyOf(""), entry: 0, index: 0, count: 1, path: [] };
-    for (let seq = 0; seq < 30; seq += 1)
-      clients.record(keyOf("ann") + `${seq}`.padEnd(16), {
-        ...reply,
-        seq,
-        results: [new Uint8Array(250_000)],
-      });
-    expect(Math.floor(clients.replyBytesOf(keyOf("ann")) / 250_000)).toBe(15);
+  const { clients } = store({ shareBytes: MIB }).state;
+  const reply = { timestamp: 1, request: keyOf(""), entry: 0, index: 0, count: 1, path: [] };
+  for (let seq = 0; seq < 30; seq += 1)
+    clients.record(keyOf("ann") + `${seq}`.padEnd(16), {
+      ...reply,
+      seq,
+      results: [new Uint8Array(250_000)],
+    });
+  expect(Math.floor(clients.replyBytesOf(keyOf("ann")) / 250_000)).toBe(15);
 });
 
 test("a store that events have filled takes writes on small disks, until its data fill them", () => {
-const old = store({});
-call(old, KEEP_HISTORY);
-repeat(60, () => call(old, put("a")));
+  const old = store({});
+  call(old, KEEP_HISTORY);
+  repeat(60, () => call(old, put("a")));
   const stage = store({}, { after: old, epoch: EPOCH });
-const { totalBytes } = accountOf(stage);
-onDisks(stage, 30 * MIB);
+  const { totalBytes } = accountOf(stage);
+  onDisks(stage, 30 * MIB);
   expect(repeat(70, () => call(stage, put("a")))).toBe(70);
   // The disk has freed nothing yet, which must not lower its capacity.
   expect(accountOf(stage).occupiedBytes).toBeGreaterThanOrEqual(totalBytes);
@@ -99,7 +99,6 @@ onDisks(stage, 30 * MIB);
   expect(accountOf(stage).totalBytes / stage.checkpoint().snapshot.bytes).toBeCloseTo(1, 1);
   expect(repeat(130, (round) => call(stage, put(`${round}`)))).toBe(Math.floor((30 * MIB) / 250_000) - 1);
 });
-
 
 test("a replica that restarts again and again drops the same bytes as one that does not", () => {
   const parameters = {

@@ -11,7 +11,10 @@ function reply(timestamp: number, seq: number, bytes = 1_000): KeptReply {
 }
 
 const recordsOf = (table: ClientTable): Uint8Array[] =>
-  table.takeRecords(true).flatMap(([, record]) => record?.slice() ?? []).sort(Buffer.compare);
+  table
+    .takeRecords(true)
+    .flatMap(([, record]) => record?.slice() ?? [])
+    .sort(Buffer.compare);
 
 /** Room for about ten replies of all clients together. */
 const ROOM = 13_200;

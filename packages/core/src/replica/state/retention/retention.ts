@@ -1,4 +1,3 @@
-import { rulesOf } from "../../../kernel/rules.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
 import { KEPT_BYTES_MAX } from "./kept-replies.ts";
 import { KEY_LIMITS } from "./key-limits.ts";
@@ -45,11 +44,6 @@ export interface Usage extends Limits {
   readonly data: number;
   /** Scheduled commands, and the clients' records without their replies. */
   readonly other: number;
-}
-
-/** Whether the rule `storageAccount` applies, which a raised cluster gets only in a step of its own. */
-export function hasStorageAccount({ featureLevel, storageLevel }: Partial<Parameters> = {}): boolean {
-  return rulesOf({ featureLevel: storageLevel ?? featureLevel }).storageAccount;
 }
 
 /** The limits on ample disks. A retention that nobody has chosen is at most the quota. */
