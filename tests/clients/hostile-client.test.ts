@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { openClient } from "@destiny/client/calls/open-client";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/clients/reply";
 import { readClientKey } from "@destiny/node/configuration/key-files";

@@ -7,7 +7,7 @@ import { withEarlier } from "@destiny/client/epochs/vouching";
 import { toProof } from "@destiny/client/evidence/proof";
 import { Session } from "@destiny/client/session/session";
 import { present } from "@destiny/core/kernel/invariant";
-import { encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { START } from "@destiny/core/replica/base/order-position";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";

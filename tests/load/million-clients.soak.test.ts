@@ -1,7 +1,8 @@
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
-import { encodeGet, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeGet } from "@destiny/core/key-value/plain-operations";
 import { defaultParameters } from "@destiny/core/parameters";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { createExecutionState } from "@destiny/core/replica/execution/execution-state";

@@ -21,7 +21,7 @@ export async function limitsPage() {
   // These modules compute their figures, so the figures are taken from the running code.
   const computed = {
     "core/parameters": { ...DEFAULT_RETENTION, ...defaultParameters(3) },
-    "core/key-value/key-value": await load("core/key-value/key-value"),
+    "core/service/storage/entries": await load("core/service/storage/entries"),
   };
   const template = readFileSync(new URL("limits.template", import.meta.url), "utf8");
   const page = template.replaceAll(/\{\{(\w+) (\S+) (\S+)\}\}/g, (_, format, module, name) =>

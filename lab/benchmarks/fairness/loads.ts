@@ -1,6 +1,6 @@
 import { intervalOfPrefix } from "@destiny/core/key-value/bytes";
 import { type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest, type TransactionRequest } from "@destiny/core/key-value/requests";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { LIMITS } from "@destiny/core/wire/limits";

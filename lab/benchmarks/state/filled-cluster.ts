@@ -1,7 +1,7 @@
 // A cluster on this machine with a large state.
 import { note } from "@destiny/cli/output/print";
 import type { Client } from "@destiny/client/calls/client";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { memoryOf, writtenTo } from "./linux-counters.ts";

@@ -4,8 +4,13 @@ import type { Receipt } from "@destiny/client/evidence/receipt";
 import type { Disclosure } from "@destiny/client/sealed/disclosure";
 import { bytesOf } from "@destiny/client/store/parse-transaction";
 import { checkOptionNames } from "@destiny/core/kernel/options";
-import { decodeExisted, decodeValue, encodeDelete, encodeGet } from "@destiny/core/key-value/key-value";
-import { encodePutCommand } from "@destiny/core/key-value/plain-operations";
+import {
+  decodeExisted,
+  decodeValue,
+  encodeDelete,
+  encodeGet,
+  encodePutCommand,
+} from "@destiny/core/key-value/plain-operations";
 import type { SealedSchema } from "@destiny/core/service/calling/sealed";
 import type { SealedAttachment } from "@destiny/core/service/calling/sealed-attachment";
 import type { DefinedService } from "@destiny/core/service/defining/define-service";

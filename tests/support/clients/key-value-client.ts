@@ -8,7 +8,7 @@ import {
   encodeDelete,
   encodeGet,
   encodePut,
-} from "@destiny/core/key-value/key-value";
+} from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 
 const { Command, Query } = OperationKind;

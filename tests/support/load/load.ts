@@ -1,7 +1,7 @@
 import type { Client } from "@destiny/client/calls/client";
 import { verifyReply } from "@destiny/client/verify-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { decodeValue, encodeGet } from "@destiny/core/key-value/key-value";
+import { decodeValue, encodeGet } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { KeyValueClient } from "../clients/key-value-client.ts";
 import type { TestCluster } from "../clusters/test-cluster.ts";

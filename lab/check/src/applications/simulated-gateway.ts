@@ -1,6 +1,6 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
-import { encodeGet } from "@destiny/core/key-value/key-value";
+import { encodeGet } from "@destiny/core/key-value/plain-operations";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import { drivenQueries } from "@destiny/core/replica/machine/driven";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";

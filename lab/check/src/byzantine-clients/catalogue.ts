@@ -1,5 +1,5 @@
 import type { Random } from "@destiny/core/kernel/random";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation } from "@destiny/core/service/interface/operation";
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { spoilt } from "../byzantine/mutation.ts";

@@ -1,5 +1,5 @@
 import type { Client } from "@destiny/client/calls/client";
-import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { pause } from "@destiny/system/time/waits";

@@ -2,7 +2,7 @@ import type { Effect } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import { Learner } from "@destiny/core/replica/machine/learner";
 import type { RunStart } from "@destiny/core/replica/machine/machine-ports";

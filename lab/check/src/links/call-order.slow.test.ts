@@ -6,7 +6,7 @@ import type { Executed } from "@destiny/client/proofs/verified-reply";
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { constantLatency } from "@destiny/simulator/network/latency";

@@ -2,7 +2,7 @@ import type { Calls } from "@destiny/client/calls/calls";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
 import type { Random } from "@destiny/core/kernel/random";
 import { asError } from "@destiny/core/kernel/thrown";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { VirtualTiming } from "./virtual-timing.ts";
 

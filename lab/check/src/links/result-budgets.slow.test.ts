@@ -2,7 +2,7 @@ import { resultOf } from "@destiny/client/calls/operation-result";
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import { decodeExisted, decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { decodeExisted, decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { constantLatency } from "@destiny/simulator/network/latency";

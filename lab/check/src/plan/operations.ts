@@ -1,4 +1,4 @@
-import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { KeyedOperation } from "./decisions.ts";
 

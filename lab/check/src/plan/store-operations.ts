@@ -1,6 +1,6 @@
 import { intervalOf } from "@destiny/core/key-value/bytes";
 import { type EtcdRequest, encodeEtcdRequest, isEtcdQuery } from "@destiny/core/key-value/etcd/requests";
-import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import {
   type Comparison,
   encodeRequest,

@@ -1,7 +1,7 @@
 import { findProtocol, type Protocol } from "@destiny/core/catalogue";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import type { Parameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";

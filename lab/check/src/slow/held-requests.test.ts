@@ -1,7 +1,7 @@
 import type { Calls } from "@destiny/client/calls/calls";
 import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { constantLatency } from "@destiny/simulator/network/latency";

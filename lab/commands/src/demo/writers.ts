@@ -10,7 +10,7 @@ import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { openProofVerifier } from "@destiny/client/proof-verifier";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { Latencies } from "@destiny/experiments/run/run-result";

@@ -1,6 +1,6 @@
 import { decimal, jsonOption, orSize, whole } from "@destiny/cli/options/options";
 import { UsageError } from "@destiny/cli/output/failure";
-import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { type Command, Option } from "commander";
 

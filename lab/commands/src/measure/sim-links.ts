@@ -5,7 +5,7 @@ import { UsageError } from "@destiny/cli/output/failure";
 import { printLine } from "@destiny/cli/output/print";
 import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
-import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { sharedCores } from "@destiny/experiments/calibrate/shared-cores";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { LIST_REPLICAS_MAX } from "@destiny/operator/init/init-cluster";

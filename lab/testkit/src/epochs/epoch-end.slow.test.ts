@@ -1,5 +1,6 @@
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
-import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { Request } from "@destiny/core/wire/clients/request";
 import { digestOfChange, encodeChange } from "@destiny/core/wire/members/change";

@@ -1,7 +1,8 @@
 import type { Random } from "@destiny/core/kernel/random";
 import { intervalOfPrefix } from "@destiny/core/key-value/bytes";
 import { type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
-import { encodeDelete, encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodeDelete, encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";

@@ -1,4 +1,5 @@
-import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
 import { encodeKeyedCommand, type KeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";

@@ -1,6 +1,7 @@
 import { intervalOfPrefix } from "@destiny/core/key-value/bytes";
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
-import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import { defaultParameters } from "@destiny/core/parameters";
 import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";

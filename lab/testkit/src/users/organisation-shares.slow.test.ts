@@ -1,7 +1,8 @@
 // The limits in the replicated state. `organisation-rooms.slow.test.ts` has those that each replica keeps by itself.
 
-import { encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
 import { LEASE_LIMITS } from "@destiny/core/key-value/limits";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import type { Parameters } from "@destiny/core/parameters";
 import { TIME_LIMITS } from "@destiny/core/replica/execution/time/limits";

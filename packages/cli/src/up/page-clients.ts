@@ -5,7 +5,7 @@ import { resultOf } from "@destiny/client/calls/operation-result";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type OpenProofVerifier, openProofVerifier } from "@destiny/client/proof-verifier";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { GatewayTimes } from "@destiny/node/live/live-report";

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { refuseConditions } from "@destiny/gateway/http/conditions";
 import { HttpError, httpErrorOf } from "@destiny/gateway/http/http-error";
 import { readBody } from "@destiny/gateway/http/read-body";

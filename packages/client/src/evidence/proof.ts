@@ -1,6 +1,6 @@
 import { ShapeError } from "@destiny/core/kernel/json-shape";
 import { storeResultToJson } from "@destiny/core/key-value/describe";
-import { decodeExisted, decodeValue } from "@destiny/core/key-value/key-value";
+import { decodeExisted, decodeValue } from "@destiny/core/key-value/plain-operations";
 import { decodeJson, encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { toHex } from "@destiny/core/wire/hex";

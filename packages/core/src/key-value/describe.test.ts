@@ -2,7 +2,7 @@ import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { encodeUtf8 } from "../wire/utf8.ts";
 import { describeOperation, describeResult } from "./describe.ts";
-import { encodeGet, encodePut } from "./key-value.ts";
+import { encodeGet, encodePut } from "./plain-operations.ts";
 import { encodeRequest } from "./requests.ts";
 
 test("operations and results are described as plain data, with bytes that are no text in hexadecimal", () => {

@@ -4,8 +4,9 @@ import { expect, test, vi } from "vitest";
 import { Part, partKey } from "../replica/state/tree/tree-parts.ts";
 import { MalformedOperation } from "../service/interface/service.ts";
 import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
-import { encodeDelete, encodeGet, encodePut, KeyValue } from "./key-value.ts";
+import { KeyValue } from "./key-value.ts";
 import { STORE_LIMITS } from "./limits.ts";
+import { encodeDelete, encodeGet, encodePut } from "./plain-operations.ts";
 import { encodeRequest, type TransactionRequest } from "./requests.ts";
 import { decodeResult, type Listed } from "./results.ts";
 

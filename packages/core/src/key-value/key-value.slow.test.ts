@@ -1,19 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { MalformedOperation } from "../service/interface/service.ts";
+import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../service/storage/entries.ts";
 import { encodeOutcome } from "../wire/clients/reply.ts";
 import { LIMITS } from "../wire/limits.ts";
 import { DecodeError } from "../wire/reader.ts";
-import {
-  decodeExisted,
-  decodeValue,
-  encodeDelete,
-  encodeGet,
-  encodePut,
-  KEY_BYTES_MAX,
-  KeyValue,
-  VALUE_BYTES_MAX,
-} from "./key-value.ts";
+import { KeyValue } from "./key-value.ts";
+import { decodeExisted, decodeValue, encodeDelete, encodeGet, encodePut } from "./plain-operations.ts";
 
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 

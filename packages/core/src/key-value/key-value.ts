@@ -22,16 +22,6 @@ import { atomically, runRequest } from "./run-request.ts";
 import { StoreDraft } from "./store-draft.ts";
 import { HEADER_KEY } from "./store-header.ts";
 
-// biome-ignore lint/performance/noBarrelFile: released programs import these names from here.
-export { KEY_BYTES_MAX, VALUE_BYTES_MAX } from "../service/storage/entries.ts";
-export {
-  decodeExisted,
-  decodeValue,
-  encodeDelete,
-  encodeGet,
-  encodePut,
-} from "./plain-operations.ts";
-
 const DECODED_BYTES_MAX = 16_384;
 
 /** Name and version of the built-in service. */

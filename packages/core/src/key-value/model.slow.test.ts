@@ -6,7 +6,7 @@ import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
 import { intervalOfPrefix, NO_BYTES, type Selection } from "./bytes.ts";
 import { type EtcdStep, encodeEtcdRequest } from "./etcd/requests.ts";
 import { decodeEtcdResult, type EtcdResult } from "./etcd/results.ts";
-import { decodeExisted, encodeDelete, encodePut } from "./key-value.ts";
+import { decodeExisted, encodeDelete, encodePut } from "./plain-operations.ts";
 import {
   type Comparison,
   encodeRequest,

@@ -1,5 +1,5 @@
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
-import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { StoreTransport } from "@destiny/testkit/state/store-transport";

@@ -5,7 +5,7 @@ import { connect as connectTcp } from "node:net";
 import { Random } from "@destiny/core/kernel/random";
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { decodeEtcdResult, encodeEtcdResult } from "@destiny/core/key-value/etcd/results";
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";

@@ -1,5 +1,5 @@
 import type { IncomingMessage } from "node:http";
-import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { AddressShares } from "./address-shares.ts";
 import { HttpError } from "./http-error.ts";
 

@@ -5,10 +5,10 @@ import {
   encodeDelete,
   encodeGet,
   encodePut,
-  VALUE_BYTES_MAX,
-} from "@destiny/core/key-value/key-value";
+} from "@destiny/core/key-value/plain-operations";
 import type { Step } from "@destiny/core/key-value/requests";
 import { OperationKind } from "@destiny/core/service/interface/operation";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import type { RouteContext } from "../backend/backend.ts";
 import { READ_PARAMETERS, withConsistency } from "../backend/consistency.ts";
 import { execute, sharingDeadline } from "../backend/execute.ts";

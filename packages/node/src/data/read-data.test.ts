@@ -1,4 +1,4 @@
-import { encodePut } from "@destiny/core/key-value/key-value";
+import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";

@@ -1,7 +1,8 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { KEY_BYTES_MAX, KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
+import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
 import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import type { Service } from "@destiny/core/service/interface/service";
+import { KEY_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { isWellFormed } from "@destiny/core/wire/utf8";

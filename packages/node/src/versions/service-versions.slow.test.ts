@@ -1,6 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { decodeValue, encodeGet, encodePut, KeyValue } from "@destiny/core/key-value/key-value";
+import { KeyValue } from "@destiny/core/key-value/key-value";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";

@@ -1,4 +1,4 @@
-import { encodeDelete, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeDelete, encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";

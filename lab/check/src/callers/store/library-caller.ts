@@ -1,5 +1,5 @@
 import { EventStream } from "@destiny/client/events/event-stream";
-import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { decodeChange } from "@destiny/core/key-value/results";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { oneOf } from "../../plan/plan.ts";

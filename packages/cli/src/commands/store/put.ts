@@ -1,5 +1,5 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { VALUE_BYTES_MAX } from "@destiny/core/key-value/key-value";
+import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { Command, Option } from "commander";
 import type { Conditions } from "destiny";
 import { type ClientOptions, withClientOptions } from "../../cluster/find-cluster.ts";

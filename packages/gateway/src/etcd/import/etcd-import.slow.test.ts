@@ -1,6 +1,6 @@
 import { encodeImportStep } from "@destiny/core/key-value/etcd/import-step";
 import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
-import { encodeGet, encodePut } from "@destiny/core/key-value/key-value";
+import { encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";

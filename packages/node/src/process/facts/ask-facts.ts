@@ -1,6 +1,7 @@
 import type { Client } from "@destiny/client/calls/client";
 import { callerOf } from "@destiny/client/users/client-key";
-import { encodeGet, KEY_VALUE } from "@destiny/core/key-value/key-value";
+import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import { encodeGet } from "@destiny/core/key-value/plain-operations";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";

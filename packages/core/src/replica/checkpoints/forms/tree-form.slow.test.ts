@@ -1,7 +1,8 @@
 import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import { expect, test } from "vitest";
-import { encodePut, KeyValue } from "../../../key-value/key-value.ts";
+import { KeyValue } from "../../../key-value/key-value.ts";
+import { encodePut } from "../../../key-value/plain-operations.ts";
 import type { PagedState } from "../../../service/interface/service.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Anchor, openAnchor } from "../../../wire/peers/anchor.ts";
