@@ -87,7 +87,7 @@ async function build(commit: string, folder: string): Promise<void> {
   await run(folder, "tar", "-xf", "sources.tar");
   offerAddon(folder);
   await runNpm(folder, "ci", "--include=dev");
-  if (RELEASES.some((each) => each.commit === commit && each.version >= "0.6.0"))
+  if (!RELEASES.some((each) => each.commit === commit && each.version < "0.6.0"))
     omitTypeCheck(join(folder, "package.json"));
   await run(folder, "npm", "run", "build");
   writeFileSync(join(folder, ".built"), "");
