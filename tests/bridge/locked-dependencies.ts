@@ -33,7 +33,8 @@ export function lockDependencies(lock: Lock): LockedDependencies {
   const bundled = new Set(closures.filter((folders) => folders.every(isPortable)).flat());
   const all = [...new Set(closures.flat())].filter(isPortable).sort();
   const unnameable = all.find((folder) => isNested(folder) && !bundled.has(folder));
-  if (unnameable !== undefined) throw new Error(`${unnameable} can be neither bundled nor named in the manifest`);
+  if (unnameable !== undefined)
+    throw new Error(`${unnameable} can be neither bundled nor named in the manifest`);
 
   const top = all.filter((folder) => !isNested(folder));
   const versionsOf = (isOptional: boolean): Ranges =>

@@ -18,5 +18,7 @@ for (const release of bridgesFrom(0)) {
   const file = join(folder, packedNameOf(release));
   note(`building Destiny ${release.version} from commit ${release.commit}`);
   await packBridge(release, file);
-  printLine(`${file} has the bridge, which was tested with Node ${release.node}. Give this file to --bridge.`);
+  printLine(
+    `${file} has the bridge, which was tested with Node ${release.node}. Give this file to --bridge.`,
+  );
 }

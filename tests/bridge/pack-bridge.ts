@@ -21,11 +21,16 @@ export async function packBridge({ commit, node }: BridgeRelease, file: string):
 
   const { bundledFolders, fields } = lockDependencies(readJson(join(checkout, "package-lock.json")).packages);
   for (const folder of bundledFolders)
-    cpSync(join(checkout, folder), join(stage.path, "package", folder), { recursive: true, dereference: true });
+    cpSync(join(checkout, folder), join(stage.path, "package", folder), {
+      recursive: true,
+      dereference: true,
+    });
   const path = join(stage.path, "package/package.json");
   const manifest = { ...readJson(path), ...fields, gitHead: commit, testedWithNode: node };
   writeFileSync(path, `${JSON.stringify(manifest, undefined, 2)}\n`);
-  await create({ file, cwd: stage.path, gzip: true, portable: true, mtime: new Date("2000-01-01") }, ["package"]);
+  await create({ file, cwd: stage.path, gzip: true, portable: true, mtime: new Date("2000-01-01") }, [
+    "package",
+  ]);
 }
 
 function readJson(path: string) {

@@ -11,6 +11,8 @@ import {
 import { homedir, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { present } from "@destiny/core/kernel/invariant";
+import { bridgesFrom } from "@destiny/operator/bridge/releases";
 import { run, runNpm } from "../shell.ts";
 import { until } from "../until.ts";
 
@@ -64,6 +66,11 @@ export async function releasedBuild(commit: string): Promise<string> {
   } finally {
     for (const folder of [lock, draft]) rmSync(folder, { recursive: true, force: true });
   }
+}
+
+/** A built checkout of the newest bridge, which `--bridge` takes. */
+export function bridgeBuild(): Promise<string> {
+  return releasedBuild(present(bridgesFrom(0).at(-1), "a bridge").commit);
 }
 
 /** The tests need only the JavaScript of a release. From 0.6.0 on, `tsc` does not write that. */

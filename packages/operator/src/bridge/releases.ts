@@ -10,7 +10,9 @@ export interface BridgeRelease {
 }
 
 /** All bridges, the oldest first. */
-const BRIDGES: readonly BridgeRelease[] = [{ version: "0.9.1", commit: "8770456c2", level: 9, node: "26.15.1" }];
+const BRIDGES: readonly BridgeRelease[] = [
+  { version: "0.9.1", commit: "8770456c2", level: 9, node: "26.15.1" },
+];
 
 /** The bridges through which data of this feature level passes, in their order. */
 export function bridgesFrom(level: number): BridgeRelease[] {
