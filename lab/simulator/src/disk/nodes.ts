@@ -33,7 +33,7 @@ export class SimulatedNodes implements NodeStore {
     return this.#nodes.get(id);
   }
 
-  hasReleased(): boolean {
+  hwithoutEpochs(): boolean {
     return true;
   }
 

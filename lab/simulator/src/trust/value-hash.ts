@@ -9,7 +9,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 const SUMMARISED_BYTES_MIN = 200;
 
 /**
- * The hash function with which simulated replicas, correct or faulty, make and decode values. It computes the
- * digests of feature level 4 at every level, so each run has both kinds of digest.
+ * The hash function with which simulated replicas, correct or faulty, make and decode values.
+ * Each run has both kinds of digest: of short batches, and of the summaries of long ones.
  */
 export const valueHash: Hash = hashingRequestsOnce(digestOf, SUMMARISED_BYTES_MIN);

@@ -13,7 +13,6 @@ export const START = 1_800_000_000_000;
 /** Keeps attachments by their ids. Only the uploader downloads. */
 export const archive: Pick<ServiceVersion, "create"> = defineService({
   name: "archive",
-  rules: "0.7",
   collections: { files: collection<Attachment>(), notes: collection<string>() },
   attachments: {
     mayUpload: (_, { type }) => type !== "text/html",

@@ -118,9 +118,9 @@ export function describeEpoch(
 }
 
 /** A description as versions without epochs wrote it. */
-export function asReleased(description: ClusterDescription): ClusterDescription {
-  const { epoch: _e, slotsBefore: _s, administrators: _a, handoverScheme: _h, ...released } = description;
-  return released;
+export function withoutEpochs(description: ClusterDescription): ClusterDescription {
+  const { epoch: _e, slotsBefore: _s, administrators: _a, handoverScheme: _h, ...rest } = description;
+  return rest;
 }
 
 interface HandoverScript {

@@ -31,7 +31,6 @@ function watched(service: Service, query: Call) {
 function hallOf(query: (seats: string[][]) => unknown, key = "seats"): Service {
   return defineService({
     name: "hall",
-    rules: "0.7",
     initial: () => ({ [key]: [["free"], ["free"]] }),
     commands: { book: (state: Free, row: number) => void state[key][row].fill("taken") },
     queries: { seats: (state: Free) => query(state[key]) },
@@ -72,7 +71,6 @@ test("lists under a long key show their writes, and take no names of that length
 
 const notes = defineService({
   name: "notes",
-  rules: "0.7",
   collections: {
     notes: collection<string>().withIndexes({ byText: (text) => text }),
     tags: collection<string>(),

@@ -19,7 +19,7 @@ export class ModelDisk implements NodeStore {
     return this.nodes.get(id);
   }
 
-  hasReleased(): boolean {
+  hwithoutEpochs(): boolean {
     return true;
   }
 

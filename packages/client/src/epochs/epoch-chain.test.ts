@@ -1,12 +1,12 @@
 import { decodeHandover, encodeHandover } from "@destiny/core/wire/members/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import {
-  asReleased,
   describeEpoch,
   EpochKeys,
   FIRST_KEYS,
   IDENTITY,
   scriptedHandover,
+  withoutEpochs,
 } from "@destiny/testkit/client/scripted-epochs";
 import { expect, test } from "vitest";
 import {
@@ -125,7 +125,7 @@ test.each<[string, Uint8Array, RegExp]>([
 });
 
 test("a released client.json of a plain cluster takes keys and administrators from the genesis with its digest, and from no other", async () => {
-  const chain = new EpochChain(asReleased({ ...first, replyScheme: { kind: "plain" } }));
+  const chain = new EpochChain(withoutEpochs({ ...first, replyScheme: { kind: "plain" } }));
   const identity = Uint8Array.from([...IDENTITY, 32]);
   await expect(chain.extend({ identity, handovers: [toSecond] })).rejects.toThrow("fetch a new client.json");
   const oneHost = scriptedHandover({

@@ -7,7 +7,6 @@ import { readStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import {
-  asReleased,
   describeEpoch,
   EpochKeys,
   FIRST_KEYS,
@@ -15,6 +14,7 @@ import {
   PREAMBLE,
   REPORT,
   scriptedHandover,
+  withoutEpochs,
 } from "@destiny/testkit/client/scripted-epochs";
 import { ScriptedMachine } from "@destiny/testkit/client/scripted-machine";
 import { afterEach, expect, test, vi } from "vitest";
@@ -52,7 +52,7 @@ const answerBy = (keys: EpochKeys, seq: number) => (request: Request) => keys.pr
 async function scene() {
   const listen = async () => closed(await ScriptedMachine.listen());
   const [leaver, a, b, joiner] = await Promise.all([listen(), listen(), listen(), listen()]);
-  const first = asReleased(describeEpoch(0, FIRST_KEYS, [leaver.at(0), a.at(1), b.at(2)]));
+  const first = withoutEpochs(describeEpoch(0, FIRST_KEYS, [leaver.at(0), a.at(1), b.at(2)]));
   const next = describeEpoch(1, second, [joiner.at(0), b.at(1), a.at(2)]);
   const handovers = [scriptedHandover({ next, slot: 100, certifiers: FIRST_KEYS })];
   const end = async (...machines: ScriptedMachine[]): Promise<void> => {

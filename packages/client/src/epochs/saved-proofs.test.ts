@@ -4,7 +4,6 @@ import { encodeOutcome, rootOfReply } from "@destiny/core/wire/clients/reply";
 import { readStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import {
-  asReleased,
   describeEpoch,
   EpochKeys,
   FIRST_KEYS,
@@ -12,6 +11,7 @@ import {
   PREAMBLE,
   REPORT,
   scriptedHandover,
+  withoutEpochs,
 } from "@destiny/testkit/client/scripted-epochs";
 import { expect, test } from "vitest";
 import { checkReceipt, toReceipt } from "../evidence/receipt.ts";
@@ -24,7 +24,7 @@ import { EpochVerifiers } from "./epoch-proofs.ts";
 import { fetchLineage, lineageOf } from "./own-lineage.ts";
 
 const second = new EpochKeys("second");
-const first = asReleased(describeEpoch(0, FIRST_KEYS));
+const first = withoutEpochs(describeEpoch(0, FIRST_KEYS));
 // Epoch 2 keeps the keys of epoch 1.
 const handovers = [
   scriptedHandover({ next: describeEpoch(1, second), slot: 100, certifiers: FIRST_KEYS }),
