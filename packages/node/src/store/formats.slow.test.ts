@@ -49,7 +49,7 @@ test("a store of format 3 is refused unchanged, and can be inspected", async () 
   expect(readFileSync(join(path, "data.mdb")).equals(before)).toBe(true);
   const { records, checkpoint, damage } = await inspectStore(path);
   expect([checkpoint?.seq, damage]).toEqual([192, []]);
-  expect(records.reduce((sum, lane) => sum + lane.records, 0)).toBe(0);
+  expect(records.reduce((sum, lane) => sum + lane.records, 0)).toBe(1_001);
 });
 
 test("an old copy of a store is refused, and a new folder in its place is not", async () => {

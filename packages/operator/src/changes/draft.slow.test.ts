@@ -136,7 +136,8 @@ test.each([{ featureLevel: 8 }, { featureLevel: 9, storageLevel: 5 }])(
 test("an upgrade raises the level to the newest, and gives a cluster its first administrator", async () => {
   const service = { name: "shop", version: "1" };
   const made = await makeSurvey({ replicas: 4, service, parameters: { featureLevel: 9 } });
-  const old = { ...made, epochs: [{ ...made.current, administrators: undefined }] };
+  const { administrators: _, ...current } = made.current;
+  const old = { ...made, epochs: [current] };
   const first = { keys: [card.hostKey], threshold: 1 };
   expect(draftNext(old, { type: "upgrade" }, first)).toMatchObject({
     parameters: { featureLevel: NEWEST_FEATURE_LEVEL },

@@ -182,7 +182,7 @@ test("an edited change that keeps a key is not called a retirement", () => {
 });
 
 test("a cluster without records takes its owners from the cards before a retirement", () => {
-  const old = { ...genesis, organisations: undefined };
+  const { organisations: _, ...old } = genesis;
   const records = recordsOfCards([old], old, cards.map(readOrganisationCard));
   expect(() => change([RETIRE], old)).toThrow("organisations record");
   expect(change([{ type: "record", records }], old).next.organisations).toEqual(genesis.organisations);
@@ -232,7 +232,7 @@ test("a sealing key joins under the card's fingerprint, and leaves with its orga
 });
 
 test("an organisation gets its first sealing key with a warning", () => {
-  const old = { ...genesis, sealingKeys: undefined };
+  const { sealingKeys: _, ...old } = genesis;
   const { next, text } = change([{ type: "sealing-keys", sealingKeys: genesis.sealingKeys }], old);
   expect(text).toContain('WARNING: that key opens all that is sealed for "b"');
   expect(isClientChange(old, next)).toBe(true);
