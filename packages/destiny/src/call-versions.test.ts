@@ -1,5 +1,6 @@
 // `npm run types` checks the types in this file.
 
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import type { ServiceEvent } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -76,15 +77,15 @@ const echoing = (previous: ServiceVersion, more: object = {}) =>
     commands: { sell: (_state, given: unknown) => given, close: () => null },
   });
 
-/** One replica's runner at a feature level, and a connection to it that also reads the events. */
-function open(version: ServiceVersion, featureLevel = 4, events: ServiceEvent[] = []) {
+/** One replica's runner, and a connection to it that also reads the events. */
+function open(version: ServiceVersion, events: ServiceEvent[] = []) {
   const service = version.create();
-  service.state.setFeatureLevel?.(featureLevel);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const runner = new OperationRunner({
     service,
     hash: digestOf,
     explainsFailures: true,
-    parameters: { featureLevel },
+    parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
     events: { append: (each) => void events.push(each) },
   });
   const occasion = { caller: "", origin: "", isScheduled: false, seq: 1, entry: 0, time: 0 };
@@ -106,7 +107,7 @@ function open(version: ServiceVersion, featureLevel = 4, events: ServiceEvent[] 
     },
     close: async () => undefined,
   });
-  /** Sends a command as the library of 0.3.0 does, and returns the text of its result or failure. */
+  /** Sends a command without a version, and returns the text of its result or failure. */
   const withoutVersion = (...call: unknown[]) => {
     const outcome = run(encodeOperation(OperationKind.Command, encodeJson(call)));
     return outcome.ok ? decodeUtf8(outcome.result) : outcome.text;
@@ -164,7 +165,7 @@ test("conversions of several versions run in order, and one missing declaration 
   await expect(v1(db).sell(3)).rejects.toMatchObject(otherVersion("1", "3"));
 });
 
-test("revertTo takes the calls of the version whose rules it has, and not those of the bad version", async () => {
+test("revertTo takes the calls of the version whose functions it has, and not those of the bad version", async () => {
   const { db } = open(revertTo(v1, { version: 3, previous: v2 }));
   expect(await v1(db).sell(3)).toBe(3);
   await expect(v2(db).close()).rejects.toMatchObject(otherVersion("2", "3"));
@@ -190,14 +191,6 @@ test("unversioned names the version of such calls or refuses them, also in later
   expect(open(echoing(v1, { unversioned: false })).withoutVersion("close")).toMatch(/without a version/);
 });
 
-test("below feature level 4, versions change no result and no event", async () => {
-  expect(await v1(open(echoing(v1, { unversioned: false }), 3).db).sell(3)).toBe(3);
-  const { db, events } = open(v1, 3);
-  const bytes = encodeOperation(OperationKind.Command, withVersion(v1.command("sell", 3), "1"));
-  expect(await db.execute(() => ({ bytes }), { encoding: "json", decode: decodeUtf8 })).toBe("3");
-  expect(events.map(({ data }) => decodeUtf8(data))).toEqual(['{"euros":3}']);
-});
-
 test("a scheduled command is converted, and without a declaration the upgrade is refused", async () => {
   const tested = testService(v1);
   await tested.client("a").sellLater(3);
@@ -210,23 +203,24 @@ test("a scheduled command is converted, and without a declaration the upgrade is
   expect(await upgraded.client("a").cents()).toBe(300);
 });
 
-/** A log with one event of version 1 at this feature level, and then two of version 2. */
-async function mixedLog(featureLevel: number) {
-  const { db: first, events } = open(v1, featureLevel);
+/** A log with one event of version 1, and then two of version 2. */
+async function mixedLog(isTagged = true) {
+  const { db: first, events } = open(v1);
   await v1(first).sell(3);
-  const { db } = open(v2, 4, events);
+  const stored = isTagged ? events : events.map((each) => ({ ...each, data: encodeJson({ euros: 3 }) }));
+  const { db } = open(v2, stored);
   await Promise.all([v2(db).sell({ cents: 50 }), v2(db).close()]);
   return db;
 }
 
 test("a new reader converts older events, whose version is no enumerable member", async () => {
-  const read = await all((await mixedLog(4)).events(v2));
+  const read = await all((await mixedLog()).events(v2));
   expect(read.map(({ version }) => version)).toEqual(["1", "2", "2"]);
   expect({ ...read[0] }).toStrictEqual({ type: "paid", data: { cents: 300 }, cursor: expect.any(String) });
 });
 
 test("a reader gets an error for an event that it cannot read, and can resume after that event", async () => {
-  const db = await mixedLog(4);
+  const db = await mixedLog();
   const [first, second] = await all(db.events(null));
   await expect(all(db.events(v1))).rejects.toMatchObject({
     ...otherVersion("1", "2"),
@@ -241,7 +235,7 @@ test("a reader gets an error for an event that it cannot read, and can resume af
 });
 
 test("an event without a version is read as it is, unless its type has changed its meaning", async () => {
-  const db = await mixedLog(3);
+  const db = await mixedLog(false);
   expect((await all(db.events(echoing(v1))))[0]).toMatchObject({ data: { euros: 3 } });
   await expect(all(db.events(v2))).rejects.toMatchObject(otherVersion("2", null));
   expect((await all(db.events(v2, { unversioned: 1 })))[0]).toMatchObject({ data: { cents: 300 } });
@@ -258,7 +252,7 @@ test.each([
   [{ fromPrevious: { calls: { sell: { arguments: String } } } }, 'did you mean "argument"'],
   [{ fromPrevious: { calls: { sell: { result: async () => 1 } } } }, "not async"],
   [{ fromPrevious: { events: { bought: "unchanged" } } }, "bought is no event of version 1"],
-  [{ fromPrevious: "unchanged", previous: undefined }, "needs previous"],
+  [{ fromPrevious: "unchanged", previous: undefined, version: 1 }, "needs previous"],
   [{ unversioned: 3 }, "false or one of the versions 1, 2"],
 ])("the declaration %j is refused where it is defined", (more, message) => {
   expect(() => echoing(v1, more)).toThrow(message);

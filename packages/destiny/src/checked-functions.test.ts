@@ -134,14 +134,10 @@ test.each<[string, () => unknown]>([
   expect(declare).toThrow(text);
 });
 
-test('a schema that answers with issues: null accepts the value from the rules "0.7"', async () => {
+test("a schema that answers with issues: null accepts the value", async () => {
   const validate = (value: unknown) => ({ value, issues: null as never });
   const schema: StandardSchema = { "~standard": { version: 1, vendor: "own", validate } };
   const commands = { echo: command(schema, (_state: object, value) => Number(value)) };
-  const echo = (rules: "0.6" | "0.7") =>
-    testService(defineService({ name: "echo", rules, initial, commands }))
-      .client("alice")
-      .echo(7);
-  expect(await echo("0.7")).toBe(7);
-  await expect(echo("0.6")).rejects.toThrow("TypeError");
+  const tested = testService(defineService({ name: "echo", initial, commands }));
+  expect(await tested.client("alice").echo(7)).toBe(7);
 });

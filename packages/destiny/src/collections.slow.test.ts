@@ -8,7 +8,7 @@ import {
   type Range,
   revertTo,
 } from "./index.ts";
-import { testService } from "./testing.ts";
+import { type TestedService, testService } from "./testing.ts";
 
 type Task = { owner: string; due: number };
 
@@ -99,7 +99,7 @@ describe("indexes and pages", () => {
   test.each<[string, (value: { list: number[] }) => unknown, string]>([
     ["throws", () => JSON.parse("{"), "the service threw a SyntaxError"],
     ["returns an object", (value) => value, "not of the type object"],
-    ["returns a list with a gap", () => ["a", undefined], "not undefined"],
+    ["returns a list with a gap", () => ["a", undefined], "a part of a key is undefined"],
     ["returns NaN", () => Number.NaN, "NaN is not plain data"],
     ["returns a long text", () => "x".repeat(1_023), "has 1025 bytes of JSON"],
     ["returns a promise", () => Promise.reject(new Error("late")), "must not be async"],
@@ -189,8 +189,25 @@ async function filled(count: number) {
   return tested;
 }
 
+let isUpgrading = false;
+
+/**
+ * An upgrade waits until all entries fit, so only one that is written just before the switch can fail. Here, the
+ * functions fail only after the upgrade instead.
+ */
+function unchecked<Upgraded extends Pick<TestedService<never, never>, "runSteps">>(
+  upgrade: (options: { steps: 0; prepare: false }) => Upgraded,
+  steps?: number,
+): Upgraded {
+  isUpgrading = true;
+  const tested = upgrade({ steps: 0, prepare: false });
+  isUpgrading = false;
+  tested.runSteps(steps);
+  return tested;
+}
+
 const failAt = (bad: number[]) => (old: number) => {
-  if (bad.includes(old)) throw new Error(`${old} is\nunlucky`);
+  if (bad.includes(old) && !isUpgrading) throw new Error(`${old} is\nunlucky`);
 };
 
 describe("convertEach", () => {
@@ -245,10 +262,9 @@ describe("convertEach", () => {
     ["returns a promise", () => Promise.reject(new Error("late")), "must not be async"],
     ["reads the clock", () => ({ cents: Date.now() }), "Date.now() cannot be used here"],
   ])("an entry whose conversion %s fails alike when read and in a step", async (_, bad, cause) => {
-    const tested = (await filled(3)).upgrade(
-      centsAfter((old) => (old === 1 ? bad() : undefined)),
-      { steps: 0 },
-    );
+    const before = await filled(3);
+    const cents = centsAfter((old) => (old === 1 && !isUpgrading ? bad() : undefined));
+    const tested = unchecked((options) => before.upgrade(cents, options), 0);
     const { message } = await tested
       .client("a")
       .get("0001")
@@ -265,13 +281,14 @@ describe("convertEach", () => {
   });
 
   test("an index refuses lookups until commands have set or deleted the failed entries", async () => {
-    const tested = (await filled(5)).upgrade(centsAfter(failAt([1, 3])));
+    const before = await filled(5);
+    const tested = unchecked((options) => before.upgrade(centsAfter(failAt([1, 3])), options));
     const calls = tested.client("a");
     await expect(calls.cheapest()).rejects.toThrow(
-      /incomplete until all failed entries are repaired.*"0001"/,
+      "incomplete until all failed entries are repaired: the replicas' logs name them",
     );
     await calls.delete("0001");
-    await expect(calls.cheapest()).rejects.toThrow('"0003"');
+    expect(() => tested.state.prices.index("byCents").count()).toThrow('"0003"');
     await calls.set(["0003", 7]);
     expect([tested.conversions, await calls.cheapest()]).toEqual([[], ["0000", "0003"]]);
   });
@@ -283,7 +300,8 @@ describe("convertEach", () => {
       previous: cents,
       repairEach: { prices: (old) => ({ cents: -(old as number) }) },
     });
-    const tested = (await filled(3)).upgrade(cents).upgrade(repaired);
+    const before = await filled(3);
+    const tested = unchecked((options) => before.upgrade(cents, options)).upgrade(repaired);
     expect([tested.conversions, await tested.client("a").cheapest()]).toEqual([[], ["0001", "0000"]]);
     expect(await tested.client("a").get("0002")).toEqual({ cents: 200 });
   });
@@ -297,7 +315,10 @@ describe("convertEach", () => {
         previous: cents,
         convertEach: { prices: (old) => old.cents / 100 },
       });
-      const tested = (await filled(3)).upgrade(cents, { steps }).upgrade(back, { steps: 0 });
+      const before = await filled(3);
+      const tested = unchecked((options) => before.upgrade(cents, options), steps).upgrade(back, {
+        steps: 0,
+      });
       const read = () => Promise.all(["0001", "0002"].map((key) => tested.client("a").get(key)));
       expect(await read()).toEqual([1, 2]);
       tested.runSteps();
@@ -311,7 +332,8 @@ describe("convertEach", () => {
     const third = revertTo(cents, { version: 3, previous: cents, convertEach });
     const toEuros = { prices: (old: unknown) => (old as Price).cents / 100 };
     const back = { version: 4, previous: third, convertEach: toEuros };
-    const tested = (await filled(3)).upgrade(cents).upgrade(third);
+    const before = (await filled(3)).upgrade(cents);
+    const tested = unchecked((options) => before.upgrade(third, options));
     expect(() => tested.upgrade(revertTo(euros, back))).toThrow(/give revertTo repairEach.*"0001"/);
     const repaired = tested.upgrade(revertTo(euros, { ...back, repairEach: toEuros }));
     expect(await repaired.client("a").get("0001")).toBe(1);
@@ -362,7 +384,8 @@ describe("convertEach", () => {
         },
       });
     const faulty = indexed(2, euros, [3]);
-    const tested = (await filled(4)).upgrade(faulty);
+    const before = await filled(4);
+    const tested = unchecked((options) => before.upgrade(faulty, options));
     expect(tested.conversions[0]?.failures[0]?.error).toContain('the index odd failed for the entry "0003"');
     expect(await tested.client("a").get("0003")).toBe(3);
     expect(
@@ -394,7 +417,9 @@ describe("convertEach", () => {
   test("mistakes in a definition are refused where it is made", () => {
     const next = { name: "shop", version: 2, collections: { prices, fresh: prices }, commands: {} };
     const define = (members: object) => () => defineService({ ...next, previous: euros, ...members });
-    expect(define({ previous: undefined, convertEach: { prices: () => 1 } })).toThrow("needs previous");
+    expect(define({ previous: undefined, version: 1, convertEach: { prices: () => 1 } })).toThrow(
+      "needs previous",
+    );
     expect(define({ convertEach: { fresh: () => 1 } })).toThrow(
       "names fresh, which must be a collection of this and",
     );

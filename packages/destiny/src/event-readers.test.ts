@@ -164,7 +164,6 @@ test("an event that fits the size limit only without its readers is refused", as
 test("testService lists the roles among the readers, which the service must declare", async () => {
   const service = defineService({
     name: "desk",
-    rules: "0.7",
     roles: ["clerk"],
     initial: () => ({}),
     commands: {

@@ -11,7 +11,7 @@ type Kind = "command" | "query";
 const bid = () => ({ price: 5, tags: ["new"] });
 
 /** A service that runs the function that it is given. */
-function serviceOf(form: "plain" | "collections", more: object = {}) {
+function serviceOf(form: "plain" | "collections") {
   let body: Body;
   const run = (state: unknown, _: unknown, context: unknown) => body(state, context);
   const data =
@@ -22,9 +22,7 @@ function serviceOf(form: "plain" | "collections", more: object = {}) {
           initial: ({ bids }: any) => bids.set("a", bid()),
         };
   const functions = { commands: { command: run }, queries: { query: run } };
-  const client: any = testService(defineService({ name: "s", ...data, ...functions, ...more } as any)).client(
-    "alice",
-  );
+  const client: any = testService(defineService({ name: "s", ...data, ...functions } as any)).client("alice");
   return (given: Body, kind: Kind = "command"): Promise<any> => {
     body = given;
     return client[kind]();
@@ -49,6 +47,7 @@ const WAYS: Record<string, (thing: any, twin: any) => unknown> = {
   "deep equality": (thing, twin) => isDeepStrictEqual(thing, twin),
 };
 
+const QUERY_MEMBERS = ["caller", "callerName", "now", "user", "roles"];
 const COMMAND_MEMBERS = [
   "caller",
   "callerName",
@@ -59,6 +58,9 @@ const COMMAND_MEMBERS = [
   "emit",
   "schedule",
   "cancel",
+  "risingId",
+  "user",
+  "roles",
 ];
 
 /** What a function is given, and the ordinary value like which it must behave. */
@@ -82,12 +84,8 @@ const HANDLES: [string, Body, string][] = [
 const shown = (value: unknown) =>
   JSON.stringify(value, (_, each) => (typeof each === "function" ? "function" : each));
 
-describe.each<[Kind, string | undefined]>([
-  ["command", undefined],
-  ["command", "0.6"],
-  ["query", undefined],
-])("in a %s with the rules %s", (kind, rules) => {
-  const CALLS = { plain: serviceOf("plain", { rules }), collections: serviceOf("collections", { rules }) };
+describe.each<Kind>(["command", "query"])("in a %s", (kind) => {
+  const CALLS = { plain: serviceOf("plain"), collections: serviceOf("collections") };
   /** The outcome of each way, from one call. */
   const outcomes = (thing: () => unknown, twin: unknown): Record<string, string> => {
     const outcome = (look: (typeof WAYS)[string]): string => {
@@ -115,7 +113,7 @@ describe.each<[Kind, string | undefined]>([
   });
 
   test.each(Object.keys(WAYS))("%s of the context has its members", async (way) => {
-    const names = COMMAND_MEMBERS.slice(0, kind === "query" ? 3 : undefined);
+    const names = kind === "query" ? QUERY_MEMBERS : COMMAND_MEMBERS;
     const look = WAYS[way] as (typeof WAYS)[string];
     const seen = CALLS.plain((_, context) => {
       const first = shown(look(context, way === "deep equality" ? { ...context } : null));
@@ -179,24 +177,10 @@ test("a kept collection works in later calls only, and nothing can be kept on it
   expect(() => kept.get("a")).toThrow("had ended");
 });
 
-test("without named rules, a command may change a kept value if it sets that entry", async () => {
-  const call = serviceOf("collections");
-  let kept: any;
-  const raise: Body = ({ bids }) => {
-    kept ??= bids.get("a");
-    kept.price += 1;
-    bids.set("a", kept);
-  };
-  await call(raise);
-  await call(raise);
-  expect(await call(({ bids }) => bids.get("a").price)).toBe(7);
-  expect(() => Reflect.set(kept, "price", 0)).toThrow("had ended");
-});
-
 test.each(["plain", "collections"] as const)(
-  "the rules 0.6 freeze an object that a command has stored: %s",
+  "an object that a command has stored is frozen: %s",
   async (form) => {
-    const call = serviceOf(form, { rules: "0.6" });
+    const call = serviceOf(form);
     const own = bid();
     await call(
       (state) =>
@@ -207,27 +191,22 @@ test.each(["plain", "collections"] as const)(
   },
 );
 
-/** Runs a command at a feature level, with an invocation that has no time. */
-function withoutTime(featureLevel: number, body: Body): unknown {
+/** Runs a command with an invocation that has no time. */
+function withoutTime(body: Body): unknown {
   const defined = defineService({
     name: "s",
     collections: { bids: collection() },
     commands: { run: (state, _, context) => body(state, context) },
   });
   const service = defined.create();
-  service.state.setFeatureLevel?.(featureLevel);
   return decodeJson(service.apply(defined.command("run"), { callerName: "alice", check() {} } as never));
 }
 
 test("listing, printing, extending and freezing a context do not read the time", () => {
-  const seen = withoutTime(6, (_, context) => {
+  const seen = withoutTime((_, context) => {
     const printed = inspect(context);
     const { caller, role } = Object.freeze(Object.assign(context, { role: "bidder" }));
     return [printed, Object.keys(context), caller, role];
   });
   expect(seen).toEqual([expect.stringContaining("now"), [...COMMAND_MEMBERS, "role"], "alice", "bidder"]);
-});
-
-test("feature level 5 keeps its results", () => {
-  expect(withoutTime(5, ({ bids }, context) => [{ ...context }, { ...bids }])).toEqual([{}, {}]);
 });

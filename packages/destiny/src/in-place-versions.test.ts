@@ -5,7 +5,6 @@ import { testService } from "./testing.ts";
 
 const common = {
   name: "prices",
-  rules: "0.7",
   collections: { prices: collection<number>() },
   commands: {},
 } as const;

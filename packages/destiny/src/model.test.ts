@@ -17,7 +17,6 @@ import {
 import { attachmentsOf, testService } from "./testing.ts";
 
 const model = defineModel({
-  rules: "0.7",
   roles: ["clerk"],
   collections: { stock: collection<number>() },
   events: { changed: event<number>() },
@@ -77,7 +76,7 @@ test("parts have the model's types, and clients have those of all parts", async 
 });
 
 test("a model can have a plain state with founding data", async () => {
-  const plain = defineModel({ rules: "0.7", initial: (count: number) => ({ count }) });
+  const plain = defineModel({ initial: (count: number) => ({ count }) });
   const part = plain.part({ commands: { add: (state, more: number) => (state.count += more) } });
   const service = defineService({ name: "counter", founding: z.int(), ...plain.join(part) });
   expect(await testService(service, { with: 2 }).client("ann").add(3)).toBe(5);
@@ -94,7 +93,7 @@ test("mistakes in joining are named", () => {
 });
 
 test("a test can build the context of a model without attachments", () => {
-  const plain = defineModel({ rules: "0.7", initial: () => ({}) });
+  const plain = defineModel({ initial: () => ({}) });
   const part = plain.part({ commands: { who: (_state, _: null, context) => context.caller } });
   const context: ContextOf<typeof plain> = {
     caller: "ann",
@@ -113,7 +112,6 @@ test("a test can build the context of a model without attachments", () => {
   expect(part.commands.who({}, null, context)).toBe("ann");
   defineService({
     name: "plain",
-    rules: "0.7",
     initial: () => ({}),
     // @ts-expect-error: the service has no attachments
     commands: { drop: command(z.null(), (_state, _, { erase }) => erase) },
@@ -122,7 +120,6 @@ test("a test can build the context of a model without attachments", () => {
 
 test("the attachments of a model give its parts and helpers erase", async () => {
   const filing = defineModel({
-    rules: "0.7",
     roles: ["clerk"],
     collections: { files: collection<Attachment>() },
     attachments: { mayUpload: ({ files }, _file, { roles }) => files.size === 0 && roles.includes("clerk") },

@@ -12,7 +12,7 @@ let body: Body;
 /** A service whose one command runs {@link body}. */
 function define(collections: object, more: object = {}): Free {
   const commands = { run: (state: Free) => body(state) };
-  return defineService({ name: "any", rules: "0.7", collections, commands, ...more } as Free);
+  return defineService({ name: "any", collections, commands, ...more } as Free);
 }
 
 function after(previous: Free, collections: object, more: object = {}): Free {
@@ -61,23 +61,12 @@ describe("declarations", () => {
     ["unique must be a boolean", any().withIndexes({ byMail: { ...byMail, unique: "yes" } })],
     ["byMail must be a function", any().withIndexes({ byMail: { unique: true } })],
   ])("a mistake is named: %s", (text, all) => {
-    expect(() => define({ all })).toThrow(text);
+    expect(() => start(define({ all }))).toThrow(text);
   });
 
   test("a collection takes no options, and its name has a limit", () => {
     expect(() => any({ key: "number" })).toThrow("collection() takes no options");
-    expect(() => define({ ["n".repeat(201)]: any() })).toThrow("a name may have 200 characters");
-  });
-
-  test.each(["0.6", undefined])("the rules %s have none of the additions", async (rules) => {
-    for (const all of [SHOP.days, SHOP.users, any().withSums("cents")])
-      expect(() => define({ all }, { rules })).toThrow('need rules: "0.7"');
-    const tested = start(define({ all: any().withIndexes({ by: () => [null] }, "ignored") }, { rules }));
-    expect(await run(tested, ({ all }) => ["insert", "count", "sum"].filter((name) => name in all))).toEqual(
-      [],
-    );
-    await expect(run(tested, ({ all }) => all.set("a", 1))).rejects.toThrow("and not null");
-    expect(() => tested.state.all.count()).toThrow('count and sum need rules: "0.7"');
+    expect(() => start(define({ ["n".repeat(201)]: any() }))).toThrow("a name may have 200 characters");
   });
 });
 
@@ -121,7 +110,7 @@ describe("calls", () => {
 
   test("a named member of a stored list is frozen with the list", async () => {
     const list = Object.assign([1], { groups: {} });
-    await run(start(define({ all: any() }, { rules: "0.6" })), ({ all }) => all.set("a", list));
+    await run(start(define({ all: any() })), ({ all }) => all.set("a", list));
     expect(Object.isFrozen(list.groups)).toBe(true);
   });
 
@@ -214,7 +203,7 @@ describe("upgrades", () => {
   const initial: Body = ({ users }) =>
     ["a", "b", "a"].map((mail, at) => users.set(`u${at}`, { mail, age: at + 1 }));
   const plain = define({ users: any() }, { initial });
-  const released = define({ users: any().withIndexes({ byMail: byMail.key }) }, { initial, rules: "0.6" });
+  const indexed = define({ users: any().withIndexes({ byMail: byMail.key }) }, { initial });
 
   test("without a preparation, a unique index over duplicates names the entry, and works once that is changed", async () => {
     const tested = start(plain).upgrade(after(plain, { users: SHOP.users }), { steps: 0 });
@@ -235,13 +224,11 @@ describe("upgrades", () => {
     expect([tested.conversions, tested.state.users.index("byMail").count()]).toEqual([[], 3]);
   });
 
-  test("entries move into key order, and then get their new sums", async () => {
-    const v2 = after(released, { users: any().withIndexes({ byMail: byMail.key }).withSums("age") });
-    const tested = start(released).upgrade(v2, { steps: 0 });
-    expect(tested.conversions).toMatchObject([{ move: { total: 6, remaining: 6 }, summing: ["age"] }]);
+  test("without a preparation, entries get their new sums in steps", async () => {
+    const v2 = after(indexed, { users: any().withIndexes({ byMail: byMail.key }).withSums("age") });
+    const tested = start(indexed).upgrade(v2, { steps: 0 });
+    expect(tested.conversions).toMatchObject([{ summing: ["age"] }]);
     await run(tested, ({ users }) => users.insert("u3", { mail: "a", age: 10 }));
-    await expect(run(tested, ({ users }) => users.count())).rejects.toSatisfy(indexBuilding.is);
-    tested.runSteps(1);
     expect(tested.state.users.count()).toBe(4);
     await expect(run(tested, ({ users }) => users.sum("age"))).rejects.toSatisfy(indexBuilding.is);
     tested.runSteps();
@@ -249,8 +236,12 @@ describe("upgrades", () => {
   });
 
   test("convert is not advised to try again later", () => {
-    const v2 = after(released, { users: any() }, { convert: ({ users }: Free) => users.count() });
-    expect(() => start(released).upgrade(v2)).toThrow("that work begins only after convert");
+    const v2 = after(
+      indexed,
+      { users: any().withSums("age") },
+      { convert: ({ users }: Free) => users.sum("age") },
+    );
+    expect(() => start(indexed).upgrade(v2)).toThrow("that work begins only after convert");
   });
 
   test("a sum of a field that is no number stops the upgrade", () => {
@@ -270,7 +261,7 @@ describe("upgrades", () => {
   });
 
   const numbered = after(
-    released,
+    indexed,
     { people: SHOP.lines },
     {
       convert({ users, people }: Free) {
@@ -283,24 +274,24 @@ describe("upgrades", () => {
   );
 
   test("convert moves entries to typed keys, and can look up null", () => {
-    const { people } = start(released).upgrade(numbered).state;
+    const { people } = start(indexed).upgrade(numbered).state;
     expect([[...people.keys()].join(" "), people.sum("cents")]).toEqual(["a,0 a,2 b,1", 6]);
   });
 
-  test("revertTo earlier rules keeps a collection with typed keys for a later version", () => {
-    const v3 = revertTo(released, { version: 3, previous: numbered });
-    const tested = start(released)
+  test("revertTo keeps a collection with typed keys for a later version", () => {
+    const v3 = revertTo(indexed, { version: 3, previous: numbered });
+    const tested = start(indexed)
       .upgrade(numbered)
       .upgrade(v3)
       .upgrade(after(v3, { people: SHOP.lines }));
     expect(tested.state.people.sum("cents", { prefix: ["a"] })).toBe(4);
   });
 
-  test.each([0, undefined])("revertTo earlier rules after %s steps keeps all entries", async (steps) => {
-    const v2 = after(released, { users: SHOP.users.withSums("age") });
-    const tested = start(released)
+  test.each([0, undefined])("revertTo after %s steps keeps all entries", async (steps) => {
+    const v2 = after(indexed, { users: SHOP.users.withSums("age") });
+    const tested = start(indexed)
       .upgrade(v2, { steps })
-      .upgrade(revertTo(released, { version: 3, previous: v2 }));
+      .upgrade(revertTo(indexed, { version: 3, previous: v2 }));
     await run(tested, ({ users }) => users.set("u3", { mail: "a", age: "any" }));
     expect([...tested.state.users.index("byMail").keys()]).toEqual(["u0", "u2", "u3", "u1"]);
     expect(tested.conversions).toEqual([]);

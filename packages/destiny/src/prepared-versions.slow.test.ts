@@ -1,4 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { Preparer } from "@destiny/runtime/conversions/preparer";
@@ -24,7 +25,6 @@ function versionOf(
 ) {
   return defineService({
     name: "meters",
-    rules: "0.7",
     version,
     ...members,
     collections: {
@@ -66,7 +66,7 @@ function expectConsistent(service: Running): void {
 
 function restarted(service: Running, version: Pick<typeof v1, "create"> = v1): Running {
   const next = version.create();
-  next.state.setFeatureLevel?.(8, undefined, true);
+  next.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, undefined, true);
   next.state.load(pagesOf(service.state).map((page) => page.slice()));
   return next;
 }
@@ -95,7 +95,7 @@ test.for<[string, Edits, string[]]>([
 ])("with %s, lookups are right through writes, restarts and the switch", ([, edits, built]) => {
   const line = lineTo(edits);
   let service = filled();
-  for (let step = 1; !new Preparer(service, 8).step(1, () => ({ line })); step += 1) {
+  for (let step = 1; !new Preparer(service).step(1, () => ({ line })); step += 1) {
     service.apply(
       v1.command("put", [
         [step, -step],
@@ -106,11 +106,11 @@ test.for<[string, Edits, string[]]>([
     service = restarted(service);
   }
   expectConsistent(service);
-  expect(new Preparer(service, 8).progress?.building).toEqual(built);
+  expect(new Preparer(service).progress?.building).toEqual(built);
   new Convertible(service, line).prepare("2")();
   service = restarted(service, line[1]);
   const background = present(service.state.background, "collections");
-  expect(background.checkIndexes?.({ countOf: () => 50, rebuilds: false })).toEqual([]);
+  expect(background.checkIndexes({ countOf: () => 50, rebuilds: false })).toEqual([]);
   service.apply(v1.command("put", [[500, -500]]));
   expectConsistent(service);
   while (background.isPending()) background.step();
@@ -119,18 +119,13 @@ test.for<[string, Edits, string[]]>([
 
 test("an abandoned preparation leaves nothing that a later one would take for its own", () => {
   const service = filled();
-  const preparer = new Preparer(service, 8);
+  const preparer = new Preparer(service);
   preparer.step(1, () => ({ line: lineTo({ members: TENFOLD }) }));
   service.state.background?.preparation?.abandon();
   const line = lineTo({ sums: ["m"], key: ({ n }) => -n });
   while (!preparer.step(2, () => ({ line })));
   new Convertible(service, line).prepare("2")();
   expectConsistent(restarted(service, line[1]));
-});
-
-test("feature level 7 prepares nothing", () => {
-  const preparer = new Preparer(filled(), 7);
-  expect([preparer.step(1, () => ({ line: lineTo({}) })), preparer.progress]).toEqual([true, null]);
 });
 
 test("duplicates are listed, and convert may remove them", async () => {
@@ -164,7 +159,6 @@ test("without fromPrevious, an old call is taken only if its declaration is unch
   const shopOf = (version: number, members = {}) =>
     defineService({
       name: "shop",
-      rules: "0.7",
       version,
       ...members,
       initial: () => ({}),
@@ -187,10 +181,7 @@ test("without fromPrevious, an old call is taken only if its declaration is unch
     await expect(converted.client("ann").same(1)).rejects.toMatchObject({ code: "OTHER_VERSION" });
   }
   const line = [shopOf(1), present(shopOf(2).inPlace, "a later version").after(shopOf(1))];
-  expect([8, 7].map((level) => describeEffects(line, level).at(-1)?.split(": ")[1])).toEqual([
-    "other",
-    "same, other",
-  ]);
+  expect(describeEffects(line).at(-1)?.split(": ")[1]).toBe("other");
 });
 
 test("the effects name the old calls for which nothing was compared", () => {

@@ -1,5 +1,7 @@
 // Commands go on writing while the next version's indexes and sums are built.
+
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { COLLECTION_LIMITS } from "@destiny/core/service/collections/limits";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
@@ -32,7 +34,6 @@ function versionOf(version: number, [keyAt = 0, sumsAt = 0, unique = 0, converts
   };
   return defineService({
     name: "meters",
-    rules: "0.7",
     version,
     ...((converts ? { convertEach: { a: ({ n, m }: Row) => ({ n: -n, m: m + 1 }) } } : {}) as object),
     collections: { a: declared(), b: declared() },
@@ -72,7 +73,7 @@ type Running = ReturnType<ServiceVersion["create"]>;
 
 function restarted(service: Running, version: ServiceVersion): Running {
   const next = version.create();
-  next.state.setFeatureLevel?.(8, undefined, true);
+  next.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, undefined, true);
   next.state.load(pagesOf(service.state).map((page) => page.slice()));
   return next;
 }
@@ -123,7 +124,7 @@ class Workload {
       [4, 4, 2, 2].map((end) => this.below(end)),
     );
     const line = [this.version, next];
-    while (!new Preparer(this.service, 8).step(serial, () => ({ line }))) {
+    while (!new Preparer(this.service).step(serial, () => ({ line }))) {
       this.command();
       if (this.below(15) === 0) return this.service.state.background?.preparation?.abandon();
     }
@@ -159,7 +160,7 @@ test.for<[string, (n: number) => string]>([
     );
   write("b", 0);
   const line = [v1, after(v1, [1])];
-  for (let step = 0; !new Preparer(service, 8).step(1, () => ({ line })); step += 1) {
+  for (let step = 0; !new Preparer(service).step(1, () => ({ line })); step += 1) {
     expect(step).toBeLessThan(20);
     write("a", 1_000 + 30 * step);
   }

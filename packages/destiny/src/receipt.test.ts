@@ -1,5 +1,6 @@
 import { replyFromJson } from "@destiny/client/proofs/reply-json";
 import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { TimeAnswer } from "@destiny/core/replica/execution/invocation/occasion";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
@@ -18,15 +19,14 @@ const NOW = 1_800_000_000_000;
 const PROOF = { root: CALLER, aggregate: new Uint8Array(1), index: 0, count: 1, path: [] };
 
 interface Setting {
-  readonly featureLevel?: number;
   readonly proves?: boolean;
   readonly time?: TimeAnswer;
 }
 
 /** A connection whose requests go through the bundler to one replica's runner. Nothing is certified. */
-function open(service: Service, { featureLevel = 3, proves = true, time = NOW }: Setting = {}) {
-  const parameters = { featureLevel };
-  service.state.setFeatureLevel?.(featureLevel);
+function open(service: Service, { proves = true, time = NOW }: Setting = {}) {
+  const parameters = { featureLevel: NEWEST_FEATURE_LEVEL };
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const runner = new OperationRunner({ service, hash: digestOf, explainsFailures: true, parameters });
   /** For each request, the kinds of its operations. */
   const requests: number[][] = [];
@@ -161,20 +161,14 @@ const laterTill = defineService({
   commands: { pay: (_state, cents: number) => (cents > 9 ? tooMuch({ limit: 9 }, "too much") : cents) },
 });
 
-test("from feature level 4 a receipt has a version, which a saved receipt has only in its certified bytes", async () => {
-  const receiptAt = (featureLevel: number) =>
-    laterTill(open(laterTill.create(), { featureLevel }).db).pay(1).withReceipt();
-  const before = await receiptAt(3);
-  const after = await receiptAt(4);
-  expect([before.version, after.version]).toEqual([undefined, "2"]);
-  expect(Object.keys(after)).toEqual(Object.keys(before));
+test("a receipt has a version, which a saved receipt has only in its certified bytes", async () => {
+  const receipt = await laterTill(open(laterTill.create()).db).pay(1).withReceipt();
+  expect(receipt.version).toBe("2");
+  expect(Object.keys(receipt)).not.toContain("version");
 });
 
 test("a receipt shows the code and data of a refusal, and the versions of a call that was not taken", async () => {
-  const payAt = (service: Service) =>
-    laterTill(open(service, { featureLevel: 4 }).db)
-      .pay(10)
-      .withReceipt();
+  const payAt = (service: Service) => laterTill(open(service).db).pay(10).withReceipt();
   expect((await payAt(laterTill.create())).outcome).toEqual({
     ok: false,
     code: "SERVICE_FAILED",

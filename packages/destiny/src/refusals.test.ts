@@ -1,5 +1,6 @@
 // `npm run types` checks the types in this file.
 
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
@@ -82,17 +83,15 @@ test.each(['{"refusal":{"code":"SOLD_OUT"}}', '{"versions":{"service":"2"}}'])(
   },
 );
 
-test.each([
-  [3, "not enough"],
-  [4, 'not enough\n{"refusal":{"code":"SOLD_OUT","data":{"left":-1}}}'],
-])("at feature level %i, an earlier client gets an ordinary failure with a text", (featureLevel, text) => {
+test("a refusal is an ordinary failure whose text ends with a line of JSON", () => {
+  const text = 'not enough\n{"refusal":{"code":"SOLD_OUT","data":{"left":-1}}}';
   const service = shop.create();
-  service.state.setFeatureLevel?.(featureLevel);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const runner = new OperationRunner({
     service,
     hash: digestOf,
     explainsFailures: true,
-    parameters: { featureLevel },
+    parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
   });
   const occasion = { caller: "", origin: "", isScheduled: false, seq: 1, entry: 0, time: 0 };
   const operation = encodeOperation(OperationKind.Command, shop.command("buy", 3));

@@ -5,31 +5,28 @@ import { testService } from "./testing.ts";
 
 const idsOf = ({ id, risingId }: NamedCommandContext & RisingId) => ({ id, risingId });
 
-const diary = (rules: "0.4" | "0.6" | "0.7") =>
-  defineService({
-    name: "diary",
-    rules,
-    collections: { notes: collection<number>() },
-    commands: {
-      note: command(z.int(), ({ notes }, number, { risingId }) => notes.insert(risingId, number)),
-      plan(_state, at: number, { schedule }) {
-        schedule(at, "note", at);
-      },
-      ids: (_state, _, context) => idsOf({ ...context }),
-      look: (_state, _, context) => ["risingId" in context, typeof context.risingId],
+const diary = defineService({
+  name: "diary",
+  collections: { notes: collection<number>() },
+  commands: {
+    note: command(z.int(), ({ notes }, number, { risingId }) => notes.insert(risingId, number)),
+    plan(_state, at: number, { schedule }) {
+      schedule(at, "note", at);
     },
-  });
+    ids: (_state, _, context) => idsOf({ ...context }),
+  },
+});
 
 test("a rising id is the agreed time and 160 bits of the call's id, in base 32", async () => {
   const now = Date.UTC(2030, 0);
-  const { id, risingId } = await testService(diary("0.7"), { now }).client("alice").ids();
+  const { id, risingId } = await testService(diary, { now }).client("alice").ids();
   expect(risingId).toBe(
     ((BigInt(now) << 160n) | BigInt(`0x${id.slice(0, 40)}`)).toString(32).padStart(42, "0"),
   );
 });
 
 test("rising ids of calls and scheduled commands differ at one time, and sort by time", async () => {
-  const tested = testService(diary("0.7"), { now: 0 });
+  const tested = testService(diary, { now: 0 });
   const alice = tested.client("alice");
   const times = [9, 10, 31, 32, 2 ** 31, 2 ** 32, 2 ** 40];
   for (const at of times) {
@@ -39,27 +36,4 @@ test("rising ids of calls and scheduled commands differ at one time, and sort by
   }
   const noted = [...tested.state.notes.entries()].map(([, at]) => at);
   expect(noted).toEqual(times.flatMap((at) => [at, at, at, at]));
-});
-
-test.each([
-  ["0.4", [false, "undefined"]],
-  ["0.6", [false, "undefined"]],
-  ["0.7", [true, "string"]],
-] as const)("under the rules %s, a context shows of risingId: %j", async (rules, seen) => {
-  expect(await testService(diary(rules)).client("alice").look()).toEqual(seen);
-});
-
-test("TypeScript refuses risingId under earlier rules, where it is undefined", async () => {
-  const older = defineService({
-    name: "older",
-    rules: "0.6",
-    initial: () => ({}),
-    commands: {
-      // @ts-expect-error: these rules have no risingId.
-      plain: (_state, _, context) => typeof context.risingId,
-      // @ts-expect-error: these rules have no risingId.
-      checked: command(z.int(), (_state, _, context) => typeof context.risingId),
-    },
-  });
-  expect(await testService(older).client("alice").checked(1)).toBe("undefined");
 });

@@ -4,7 +4,7 @@ import { z } from "zod";
 import { command, defineService, internal, query } from "./index.ts";
 import { testService, testUserId } from "./testing.ts";
 
-const common = { name: "shop", rules: "0.7", initial: () => ({ log: [] as string[] }) } as const;
+const common = { name: "shop", initial: () => ({ log: [] as string[] }) } as const;
 const guarded = command({ role: "clerk" }, (_state: object, _, { user }) => user);
 
 const shop = defineService({
@@ -113,25 +113,8 @@ test("a misspelt, undeclared or missing role is refused at the definition", () =
     defineService({ ...common, roles: ["a"], commands: {}, queries: { q: query({ role: ["b"] }, () => 1) } }),
   ).toThrow('q requires the role "b"');
   expect(() => defineService({ ...common, commands: { guarded } })).toThrow('add roles: ["clerk"]');
-  expect(() => defineService({ ...common, rules: "0.6", roles: ["a"], commands: {} })).toThrow(
-    'need rules: "0.7"',
-  );
   for (const role of [undefined, [], "", [1]])
     expect(() => command({ role: role as never }, () => 1)).toThrow("the member role of command()");
-});
-
-test("a context under released rules gains no member", async () => {
-  const members = (_state: object, _: never, context: object) => [
-    Object.keys(context),
-    "user" in context,
-    "roles" in context,
-  ];
-  const released = defineService({ ...common, rules: "0.6", commands: {}, queries: { members } });
-  expect(
-    await testService(released)
-      .user("ann", { roles: ["a"] })
-      .members(),
-  ).toEqual([["caller", "callerName", "now"], false, false]);
 });
 
 test("a description has the roles", () => {

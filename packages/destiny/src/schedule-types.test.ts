@@ -17,7 +17,6 @@ const forget = (context: CommandContext<{ rung: number }>): boolean => context.c
 
 const alarm = defineService({
   name: "alarm",
-  rules: "0.6",
   initial: () => ({ rung: 0, id: "" }),
   events: { rung: event<number>() },
   commands: {
@@ -61,18 +60,12 @@ test("types refuse the calls of schedule that fail when they run", async () => {
   expect(tested.state.rung).toBe(2);
 });
 
-test("only a definition with the newest rules must schedule a known name", async () => {
+test("a definition must schedule a known name", async () => {
   const common = { name: "any", collections: { items: collection<number>() } };
-  const released = defineService({
+  const planner = defineService({
     ...common,
-    commands: { plan: command(z.string(), (_state, name, { schedule }) => schedule(1, name)) },
-  });
-  const newest = defineService({
-    ...common,
-    rules: "0.6",
     // @ts-expect-error: not every text is a command's name
     commands: { plan: command(z.string(), (_state, name, { schedule }) => void schedule(1, name)) },
   });
-  await expect(testService(released).client("alice").plan("x")).rejects.toThrow("no command");
-  await expect(testService(newest).client("alice").plan("x")).rejects.toThrow("no command");
+  await expect(testService(planner).client("alice").plan("x")).rejects.toThrow("no command");
 });

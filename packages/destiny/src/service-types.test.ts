@@ -5,7 +5,7 @@ import * as v from "valibot";
 import { expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import {
-  type Collection,
+  type CallingUser,
   type CommandContext,
   type Context,
   collection,
@@ -13,6 +13,7 @@ import {
   defineService,
   event,
   type NamedCaller,
+  type OrderedCollection,
   type QueryContext,
   query,
   type Service,
@@ -27,7 +28,7 @@ test("state, arguments and context are inferred inside command and query", () =>
     events: { bid: event<{ id: string }>(), note: z.string().transform(Number) },
     commands: {
       bid: command(z.object({ escrow: z.string().transform(Number) }), (state, { escrow }, context) => {
-        expectTypeOf(state.bids).toEqualTypeOf<Collection<number>>();
+        expectTypeOf(state.bids).toEqualTypeOf<OrderedCollection<number>>();
         expectTypeOf(escrow).toEqualTypeOf<number>();
         context.emit("bid", { id: context.id });
         context.emit("note", "1");
@@ -50,7 +51,7 @@ test("state, arguments and context are inferred inside command and query", () =>
     },
     queries: {
       one: query(z.string().optional(), ({ bids }, id, context) => {
-        expectTypeOf(context).toEqualTypeOf<QueryContext & NamedCaller>();
+        expectTypeOf(context).toEqualTypeOf<QueryContext & NamedCaller & CallingUser>();
         return bids.get(id ?? context.caller);
       }),
     },
@@ -68,8 +69,8 @@ test("state, arguments and context are inferred inside command and query", () =>
     readonly bid: { id: string };
     readonly note: number;
   }>();
-  const released = <Commands, Queries>(service: Service<Commands, Queries>): string => service.name;
-  released(auction);
+  const nameOf = <Commands, Queries>(service: Service<Commands, Queries>): string => service.name;
+  nameOf(auction);
 });
 
 test("the state is inferred from an initial that takes founding data, and a service without declared events may emit", () => {
@@ -105,7 +106,7 @@ test("the state is inferred from an initial that takes founding data, and a serv
   });
 });
 
-test("a context that a test has built for version 0.3.0 is a Context, and a CommandContext can cancel", () => {
+test("a context that a test has built is a Context, and a CommandContext can cancel", () => {
   type Events = { rang: number };
   const own: Context<Events> = {
     caller: "",

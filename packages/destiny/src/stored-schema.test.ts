@@ -51,8 +51,8 @@ const failing = untyped.withIndexes({ other: (bid) => (bid["price"] === 9 ? Numb
 test.each([
   ['"b9" of bids does not fit its schema: price', v2(cheap)],
   ['"b9" of bids: the result does not fit the schema', v2(cheap, { convertEach: same })],
-  ["the index byPrice of bids would lose all its entries", v2(emptied, { rules: "0.6" })],
-  ['the index other failed for the entry "b9"', v2(failing, { rules: "0.6" })],
+  ["the index byPrice of bids would lose all its entries", v2(emptied)],
+  ['the index other failed for the entry "b9"', v2(failing)],
 ])("an upgrade is refused: %s", (why, next) => {
   expect(() => testService(v1).upgrade(next)).toThrow(why);
 });
@@ -60,7 +60,6 @@ test.each([
 test.each([
   ["convert", v2(cheap, { convert: ({ bids }: { bids: Map<string, unknown> }) => bids.delete("b9") })],
   ["repairEach", v2(cheap, { convertEach: same, repairEach: { bids: () => ({ price: 5, tags: [] }) } })],
-  ["no schema and no named rules", v2(emptied)],
 ])("an upgrade succeeds with %s", (_, next) => {
   expect(() => testService(v1).upgrade(next)).not.toThrow();
 });

@@ -6,7 +6,7 @@ import {
 import { expect, test, vi } from "vitest";
 import { z } from "zod";
 import { type Context, command, defineService, event } from "./index.ts";
-import { testService } from "./testing.ts";
+import { testId, testService } from "./testing.ts";
 
 const timer = defineService({
   name: "timer",
@@ -29,7 +29,7 @@ const timer = defineService({
   },
   queries: { rings: (state, _, { caller, now }) => [state.rings, caller, now] },
 });
-const FOUNDED = { with: { owner: "alice" }, now: 1000 };
+const FOUNDED = { with: { owner: testId("alice") }, now: 1000 };
 
 function running(run: (context: Context) => unknown): Promise<unknown> {
   const any = defineService({
@@ -143,7 +143,7 @@ test.each<[string, () => unknown]>([
   ["start", () => testService(timer, { start: 1 } as never)],
   ["the option now must be", () => testService(timer, { ...FOUNDED, now: Number.NaN })],
   ["the argument of advance must be", () => testService(timer, FOUNDED).advance(-1)],
-  ["as takes the name", () => testService(timer, FOUNDED).client(undefined as never)],
+  ["a client of a test has a name", () => testService(timer, FOUNDED).client(undefined as never)],
 ])("a mistake in the test is named: %s", (text, mistake) => expect(mistake).toThrow(text));
 
 test.each([

@@ -1,7 +1,7 @@
 // `npm run types` checks the types in this file.
 
 import { expect, expectTypeOf, test } from "vitest";
-import { type Collection, collection, defineService, revertTo } from "./index.ts";
+import { collection, defineService, type OrderedCollection, revertTo } from "./index.ts";
 import { testService } from "./testing.ts";
 
 const counter = defineService({
@@ -51,8 +51,8 @@ const people = defineService({
   previous: users,
   collections: { users: collection<Person>(), byLast: collection<string>() },
   convert(state, before) {
-    expectTypeOf(state.users).toEqualTypeOf<Collection<Person>>();
-    expectTypeOf(before.users).toEqualTypeOf<Collection<string>>();
+    expectTypeOf(state.users).toEqualTypeOf<OrderedCollection<Person>>();
+    expectTypeOf(before.users).toEqualTypeOf<OrderedCollection<string>>();
     for (const [id, name] of before.users.entries()) {
       const [first = "", last = ""] = name.split(" ");
       state.users.set(id, { first, last });
@@ -126,7 +126,7 @@ test("collections are added, converted and removed", async () => {
   expect(await before.upgrade(people).client("a").find("2")).toEqual({ first: "Ada", last: "2" });
 });
 
-test("convert gets the earlier version's collections first, as in the logs of version 0.3.0", () => {
+test("convert gets the earlier version's collections first", () => {
   const common = { name: "order", commands: {} };
   const first = defineService({ ...common, collections: { kept: collection(), dropped: collection() } });
   let names: string[] = [];
@@ -176,7 +176,7 @@ test("a conversion that touches too many entries fails, also if it catches the e
   expect(() => testService(users).upgrade(greedy)).toThrow(/may touch 10000 entries.*convertEach/);
 });
 
-test("revertTo brings back earlier rules as a further version", async () => {
+test("revertTo brings back earlier functions as a further version", async () => {
   const again = revertTo(counter, {
     version: 3,
     previous: history,

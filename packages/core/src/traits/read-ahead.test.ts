@@ -1,7 +1,7 @@
 // Reading ahead saves waits for the disk, and changes neither a result nor the counted work.
 import { hash } from "node:crypto";
 import { expect, test } from "vitest";
-import { NEWEST_FEATURE_LEVEL, rulesOf } from "../kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL } from "../kernel/rules.ts";
 import { encodeEtcdRequest } from "../key-value/etcd/requests.ts";
 import { KeyValue } from "../key-value/key-value.ts";
 import { encodePut } from "../key-value/plain-operations.ts";
@@ -62,7 +62,7 @@ function runCold(service: Service, fill: Uint8Array[], batch: Uint8Array[], read
   Object.assign(disk, { isWaitingForDisk: readsAhead, waits: 0 });
   const malformed = [[], [0], [0, 1, 255], [0, 4], [0, 32, 99]].map((bytes) => Uint8Array.from(bytes));
   const operations = [...malformed, ...batch.map((call) => Uint8Array.of(0, ...call))];
-  traitsOf(service, rulesOf(context)).readAhead?.([{ operations }]);
+  traitsOf(service).readAhead?.([{ operations }]);
   const results = batch.map((call) => hash("sha256", service.apply(call, invocation)));
   return { disk, outcome: { results, units: context.work.units } };
 }
@@ -114,7 +114,7 @@ const READS = {
   indexLoop: ({ rows }: State) => [...rows.index("byGroup").entries({ equals: 3 })],
 };
 const add = ({ rows }: State, [key, group]: [string, number]) => void rows.set(key, { group, text: TEXT });
-const table = buildService({ name: "rows", rules: "0.7", collections, commands: { add, ...READS } } as never);
+const table = buildService({ name: "rows", collections, commands: { add, ...READS } } as never);
 
 test.each(Object.keys(READS))("a collection reads ahead for %s", (name) => {
   const fill = KEYS.map((key, index) => encodeJson(["add", [key, index % 7]]));

@@ -8,7 +8,6 @@ import { attachmentsOf, testService } from "../testing.ts";
 
 const service = defineService({
   name: "papers",
-  rules: "0.7",
   collections: {},
   attachments: { mayDownload: () => true },
   commands: { add: command(attachment(), () => undefined) },

@@ -142,7 +142,6 @@ function serviceOf(schema: StandardSchema | undefined, version = 1) {
   return defineService({
     name: "lots",
     version,
-    rules: "0.7",
     initial: () => ({}),
     commands: { bid: schema ? command(schema, run) : run, record: internal(Price, run) },
     queries: { ask: schema ? query(schema, run) : run },
@@ -285,7 +284,6 @@ test("a gateway checks a function that only an earlier version has", async () =>
   const next = defineService({
     name: "lots",
     version: 2,
-    rules: "0.7",
     previous,
     initial: () => ({}),
     commands: {},
@@ -326,7 +324,6 @@ describe("uploads", () => {
     const offer = command(Offer, () => 1);
     const definition = {
       name: "papers",
-      rules: "0.7",
       initial: () => ({}),
       attachments: { mayUpload },
     } as const;

@@ -23,7 +23,7 @@ const OTHER_SCHEMA = 'the content of the sealed value "price" has another schema
 const inArgument = (schema: StandardSchema) => ({ commands: { put: command(schema, () => 1) } });
 
 function define(members: object, more: object = {}) {
-  return defineService({ name: "deals", rules: "0.7", collections: {}, commands: {}, ...members, ...more });
+  return defineService({ name: "deals", collections: {}, commands: {}, ...members, ...more });
 }
 
 /** What `destiny build`, `destiny dev` and `testService` say about the change. Fails unless they agree. */

@@ -23,7 +23,6 @@ const take = command(Price, () => "taken");
 
 const tenders = defineService({
   name: "tenders",
-  rules: "0.7",
   initial: () => ({ prices: [] as Sealed<number>[] }),
   commands: {
     bid: command(z.object({ id: z.string(), price: Price }), ({ prices }, { id, price }) => {
@@ -160,10 +159,7 @@ test("a grant replaces one of the same writer for the same readers", async () =>
   expect((await acme.prices())[0]?.added).toEqual([newest, ...others]);
 });
 
-test.each([
-  [8, 2],
-  [9, 1],
-])("at level %i, a value and an attachment keep %i of two equal grants", async (level, count) => {
+test("a value and an attachment keep one of two equal grants", async () => {
   const { acme, price } = await afterBid();
   const grant = await sealingOf(acme).grant(Price, price, { entry, readers });
   const Scan = sealedAttachment("price");
@@ -173,21 +169,15 @@ test.each([
     Price.addReaders(Price.addReaders(price, grant), grant).added?.length,
     Scan.addReaders(Scan.addReaders(scan, grant), grant).label.added?.length,
   ];
-  const defined = defineService({ name: "twice", rules: "0.7", initial: () => ({}), commands: { twice } });
+  const defined = defineService({ name: "twice", initial: () => ({}), commands: { twice } });
   const service = defined.create();
-  service.state.setFeatureLevel?.(level);
-  expect(defined.decode("twice", service.apply(defined.command("twice")))).toEqual([count, count]);
+  expect(defined.decode("twice", service.apply(defined.command("twice")))).toEqual([1, 1]);
 });
 
-test("from level 9, a rival's file under another label is refused", async () => {
+test("a rival's file under another label is refused", async () => {
   const { globex, initech, price } = await afterBid();
   await expect(initech.wrapped({ ...price, writer: "initech" })).rejects.toThrow("has another label");
   await expect(globex.wrapped({ ...price, entry: "8" })).rejects.toThrow("has another label");
-  const earlier = tenders.create();
-  earlier.state.setFeatureLevel?.(8);
-  const copy = tenders.command("wrapped", { ...price, writer: "initech" });
-  const invocation = { clientName: "initech", isScheduled: false, check: () => undefined };
-  expect(tenders.decode("wrapped", earlier.apply(copy, invocation as never))).toBe("taken");
 });
 
 const SCHEMAS = {
@@ -209,7 +199,6 @@ test("each library infers the type of a sealed member", () => {
 describe.each(Object.entries(SCHEMAS))("with %s", (_, schema: StandardSchema) => {
   const service = defineService({
     name: "lots",
-    rules: "0.7",
     initial: () => ({}),
     commands: { bid: command(schema, (_state, argument) => argument) },
     queries: { ask: query(schema, () => 1) },

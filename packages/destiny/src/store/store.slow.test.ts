@@ -113,39 +113,23 @@ test("a limit that is hit midway changes nothing", async () => {
   await expect(run({ range: { prefix: "k/", limit: 1000 } }, { range: {} })).rejects.toMatchObject(
     refused("1000 listed"),
   );
-  store.featureLevel = 4;
-  await expect(run({ put: "one more", value: "", lease })).rejects.toMatchObject(refused("is full"));
-  await expect(run({ put: "a", value: "", lease: 9 })).rejects.toMatchObject({ code: "LEASE_NOT_FOUND" });
   expect([store.dump(), store.events.length]).toEqual(before);
 
   expect(await db.deleteRange({ prefix: "k/", limit: 1000 })).toMatchObject({ deleted: 1000, more: true });
   expect(await db.revokeLease(lease)).toMatchObject({ deleted: 1000 });
 });
 
-test("at feature level 4 a client has 1,000 leases, and gets room by revoking one", async () => {
+test("a long lease ends on time, and a revoked one soon leaves no check", async () => {
   const { db, store } = open();
-  store.featureLevel = 4;
-  for (let i = 0; i < 1000; i += 1) await db.grantLease(1000);
-  await expect(db.grantLease(1000)).rejects.toMatchObject({ code: "LIMIT_EXCEEDED" });
-  await db.revokeLease(1);
-  expect((await db.grantLease(1000)).id).toBe(1001);
+  const kept = await db.grantLease(1_000_000);
+  const revoked = await db.grantLease(1_000_000);
+  await db.put("a", "1", { lease: kept.id });
+  await db.revokeLease(revoked.id);
+  for (let i = 0; i < 999; i += 1) store.advance(1000);
+  expect([store.scheduled, await db.get("a")]).toEqual([1, "1"]);
+  store.advance(1000);
+  expect([store.scheduled, await db.get("a")]).toEqual([0, undefined]);
 });
-
-test.each([4, 5])(
-  "at level %i a long lease ends on time, and a revoked one soon leaves no check",
-  async (level) => {
-    const { db, store } = open();
-    store.featureLevel = level;
-    const kept = await db.grantLease(1_000_000);
-    const revoked = await db.grantLease(1_000_000);
-    await db.put("a", "1", { lease: kept.id });
-    await db.revokeLease(revoked.id);
-    for (let i = 0; i < 999; i += 1) store.advance(1000);
-    expect([store.scheduled, await db.get("a")]).toEqual([1, "1"]);
-    store.advance(1000);
-    expect([store.scheduled, await db.get("a")]).toEqual([0, undefined]);
-  },
-);
 
 test.each<[string, (db: Connection) => Promise<unknown>]>([
   ['no option "prefx"', (db) => db.range({ prefx: "a" } as never)],
@@ -177,7 +161,7 @@ test.each<[string, (db: Connection) => Promise<unknown>]>([
   expect(execute).not.toHaveBeenCalled();
 });
 
-test("a cluster below feature level 3 is named as the reason", async () => {
+test("a cluster that runs another service is named as the reason", async () => {
   const { db, store } = open();
   vi.spyOn(store, "execute").mockReturnValue({ ok: false, code: OutcomeCode.Malformed });
   for (const call of [db.range(), db.grantLease(1000), db.watch().next(), db.lock("a")].map((each) =>
@@ -185,7 +169,7 @@ test("a cluster below feature level 3 is named as the reason", async () => {
   )) {
     expect(await call).toMatchObject({
       code: "UNSUPPORTED",
-      message: expect.stringContaining("feature level 3"),
+      message: expect.stringContaining("does not know"),
     });
   }
 });

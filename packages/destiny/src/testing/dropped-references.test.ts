@@ -5,7 +5,6 @@ import { attachmentsOf, testService } from "../testing.ts";
 const File = attachment();
 const plants = defineService({
   name: "plants",
-  rules: "0.7",
   attachments: { mayUpload: () => true },
   collections: { contacts: collection<Attachment>(), byId: collection<number>() },
   commands: {
@@ -32,7 +31,6 @@ const plants = defineService({
 });
 const plain = defineService({
   name: "plants",
-  rules: "0.7",
   attachments: {},
   initial: () => ({ files: [] as Attachment[], archive: [] as Attachment[] }),
   commands: {
@@ -105,7 +103,6 @@ test("an upgrade whose conversion drops a reference warns", async () => {
     defineService({
       name: "plants",
       version: 2,
-      rules: "0.7",
       previous: plain,
       convert: empty,
       initial: empty,

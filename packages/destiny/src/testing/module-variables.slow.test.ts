@@ -9,7 +9,6 @@ import { reportDependences } from "@destiny/runtime/execution/dependence/report-
 import { traceProgram } from "@destiny/runtime/loading/program-trace";
 import { RealmProgram } from "@destiny/runtime/realm/realm-program";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
-import { LENIENT } from "@destiny/runtime/rule-sets/released/realm/earlier-places";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { keeping, keepingPlain } from "../../../../tests/support/services/keeping-service.ts";
 import {
@@ -19,7 +18,6 @@ import {
   plain,
   plainNext,
   rates,
-  released,
   seen,
 } from "../../../../tests/support/services/variables-service.ts";
 import { testService } from "../testing.ts";
@@ -69,7 +67,7 @@ test("destiny up names a query that keeps data at its first read, also beyond th
     new URL("../../../../tests/support/services/keeping-service.ts", import.meta.url),
   );
   const program = new RealmProgram(traceProgram(file, { mode: "read" }), keeping);
-  const inner = new RealmService({ program, place: 0, rules: LENIENT });
+  const inner = new RealmService({ program, place: 0, rules: { allowsEnvironment: false } });
   inner.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   const reported: unknown[] = [];
   let now = 0;
@@ -100,44 +98,22 @@ test("a harmless cache passes, and the further runs leave no data, event or outp
   expect([tested.events.length, log.mock.calls, tested.advance(10)]).toEqual([3, [["printed"]], []]);
 });
 
-test("a service shares the test's variables under earlier rules, if the test defines it, or on request", async () => {
+test("a service shares the test's variables if the test defines it, or on request", async () => {
   const counted = async (service: typeof current, realm?: boolean): Promise<number> => {
     seen.calls = 0;
     await testService(service, { realm }).client("alice").cached(2);
     return seen.calls;
   };
-  expect([await counted(released), await counted(defineLater()), await counted(current, false)]).toEqual([
-    1, 1, 1,
+  expect([await counted(defineLater()), await counted(current, false), await counted(current)]).toEqual([
+    1, 1, 0,
   ]);
-  expect([await counted(current), await counted(released, true)]).toEqual([0, 0]);
   expect(() => testService(defineLater(), { realm: true })).toThrow(
     "not defined at the top level of a module",
   );
 });
 
-function spyOnWarnings(): () => unknown[] {
-  const spy = vi.spyOn(process, "emitWarning").mockReturnValue();
-  onTestFinished(() => spy.mockRestore());
-  return () => spy.mock.calls.map(([message]) => message);
-}
-
 test("a table that initial fills is no dependence", async () => {
   expect(await testService(rates, { realm: true }).client("alice").tax()).toBe(19);
-});
-
-test("without rules, NODE_ENV is production with a warning, and a value that the user has set fails the call", async () => {
-  const warnings = spyOnWarnings();
-  onTestFinished(() => void vi.unstubAllEnvs());
-  for (const realm of [true, undefined]) {
-    const alice = testService(rates, { realm }).client("alice");
-    for (const value of ["production", "test", "development", undefined]) {
-      vi.stubEnv("NODE_ENV", value);
-      expect(await alice.mode()).toBe("production");
-    }
-    vi.stubEnv("NODE_ENV", "staging");
-    await expect(alice.mode()).rejects.toThrow('but "staging" on this machine');
-  }
-  expect(warnings()).toEqual([expect.stringContaining('but "test" on this machine')]);
 });
 
 test("a plain state is checked after an upgrade, and a custom state has the test's classes", async () => {
@@ -160,7 +136,7 @@ test("the check of destiny up changes no outcome, work or data, reports once, an
   const reported: unknown[] = [];
   let now = 0;
   const runAll = (isChecked: boolean): unknown => {
-    const inner = new RealmService({ program, place: 0, rules: LENIENT });
+    const inner = new RealmService({ program, place: 0, rules: { allowsEnvironment: false } });
     inner.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
     const service = isChecked
       ? reportDependences(

@@ -7,7 +7,6 @@ const Pdf = attachment({ maxBytes: 10, types: ["application/pdf", "image/*"] });
 const Taken = attachment({ taken: true });
 const folders = defineService({
   name: "folders",
-  rules: "0.7",
   roles: ["auditor"],
   collections: { files: collection(z.object({ file: Pdf })) },
   attachments: {
@@ -83,13 +82,6 @@ test("a command erases by a reference that it does not take, which opens no othe
   expect(() => attachment({ taken: true, maxBytes: 1 })).toThrow("the only option");
 });
 
-test("a reference that is not taken needs feature level 9", () => {
-  const service = folders.create();
-  service.state.setFeatureLevel?.(8);
-  const call = ["mixed", { old: { attachment: "a".repeat(64), size: 1, type: "text/plain" } }];
-  expect(() => service.apply(new TextEncoder().encode(JSON.stringify(call)))).toThrow("feature level 9");
-});
-
 test("the schema limits size and type, and one upload fills one place", async () => {
   const { ann, upload } = open();
   await expect(ann.add({ list: [await upload("eleven bytes")] })).rejects.toThrow("may have 10");
@@ -120,14 +112,11 @@ test("a client cannot ask the replica's questions", () => {
 test("a service without the member takes no uploads, and mistakes in it are named", async () => {
   const plain = { name: "plain", initial: () => ({}), commands: {} };
   const tested = testService(
-    defineService({ ...plain, rules: "0.7", commands: { has: (_, __, context) => "erase" in context } }),
+    defineService({ ...plain, commands: { has: (_, __, context) => "erase" in context } }),
   );
   const ann = tested.client("ann");
   expect(await ann.has()).toBe(false);
   await expect(attachmentsOf(ann).upload("x")).rejects.toThrow("lacks the member attachments");
-  expect(() => defineService({ ...plain, attachments: {} })).toThrow('need rules: "0.7"');
-  expect(() => defineService({ ...plain, rules: "0.7", attachments: { mayDownlaod: 1 } as never })).toThrow(
-    "mayDownload",
-  );
+  expect(() => defineService({ ...plain, attachments: { mayDownlaod: 1 } as never })).toThrow("mayDownload");
   expect(() => attachment({ types: ["pdf"] })).toThrow("must list media types");
 });

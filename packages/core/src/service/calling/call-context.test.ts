@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { collection } from "../collections/collection.ts";
 import { defineService } from "../defining/define-service.ts";
-import { withReadersAdvice } from "../interface/event-readers.ts";
 import { type Invocation, TimeNeeded } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { decodeJson, encodeJson, type Json } from "../values/canonical-json.ts";
@@ -45,7 +45,7 @@ function invocationOf(asked: unknown[] = []): Invocation {
   };
 }
 
-function start(definition: object = { initial: () => ({}) }, level = 3, founding?: Json) {
+function start(definition: object = { initial: () => ({}) }, founding?: Json) {
   let next: (state: Free, context: NamedCommandContext) => unknown;
   const run = (state: unknown, _: unknown, context: NamedCommandContext): unknown => next(state, context);
   const whoAsks = command(doubling, (_, _args, { caller }) => caller);
@@ -56,18 +56,16 @@ function start(definition: object = { initial: () => ({}) }, level = 3, founding
     commands,
     queries: { ask: run },
   } as Free).create();
-  service.state.setFeatureLevel?.(level, founding);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding);
   const call = (method: "apply" | "query", name: string) => (body: typeof next, asked?: unknown[]) => {
     next = body;
-    return decodeJson(service[method](encodeJson([name]), level < 3 ? undefined : invocationOf(asked)));
+    return decodeJson(service[method](encodeJson([name]), invocationOf(asked)));
   };
   return { service, run: call("apply", "run"), ask: call("query", "ask") };
 }
 
-test("callerName of a key without a name is its id, and an error below feature level 5", () => {
-  const ask = (level: number) => start(undefined, level).ask((_, { callerName }) => callerName);
-  expect(ask(5)).toBe("0aff".repeat(16));
-  expect(() => ask(4)).toThrow("needs a cluster of feature level 5");
+test("callerName of a key without a name is its id", () => {
+  expect(start().ask((_, { callerName }) => callerName)).toBe("0aff".repeat(16));
 });
 
 /** Each form of state, with functions that write and read one number. */
@@ -126,8 +124,8 @@ test.each(FORMS)(
       ).ask(read),
     ).toBe("a,b");
     const checked = { ...form((data: Free) => data), founding: doubling };
-    expect(start(checked, 3, 4).ask(read)).toBe(8);
-    expect(() => start(checked, 3, "4")).toThrow(
+    expect(start(checked, 4).ask(read)).toBe(8);
+    expect(() => start(checked, "4")).toThrow(
       new ConfigurationError('the founding data of the service "any": no number'),
     );
     expect(() => start(form((data: Free) => data.owner))).toThrow(
@@ -137,10 +135,10 @@ test.each(FORMS)(
 );
 
 test("founding data that initial cannot receive is refused, and a default value counts as a parameter", () => {
-  expect(() => start({ initial: () => ({ n: 1 }) }, 3, 1)).toThrow("takes no founding data");
-  expect(() => start({ collections: {} }, 3, 1)).toThrow("takes no founding data");
+  expect(() => start({ initial: () => ({ n: 1 }) }, 1)).toThrow("takes no founding data");
+  expect(() => start({ collections: {} }, 1)).toThrow("takes no founding data");
   const optional = { initial: (n = 1) => ({ n }) };
-  expect([start(optional).ask(({ n }) => n), start(optional, 3, 2).ask(({ n }) => n)]).toEqual([1, 2]);
+  expect([start(optional).ask(({ n }) => n), start(optional, 2).ask(({ n }) => n)]).toEqual([1, 2]);
 });
 
 test("a context gives the caller, the id and a fixed sequence of random numbers", () => {
@@ -161,7 +159,7 @@ test("a context gives the caller, the id and a fixed sequence of random numbers"
 });
 
 test("only a call that reads risingId needs the time for it", () => {
-  const { run } = start({ initial: () => ({}), rules: "0.7" }, 7);
+  const { run } = start();
   expect(run((_, context) => [context.id, ...Object.keys(context)])).toContain("risingId");
   expect(() => run((_, { risingId }: Free) => risingId)).toThrow(TimeNeeded);
 });
@@ -218,31 +216,8 @@ test("a query cannot emit or schedule, and a context cannot be used after its co
     expect(() => run(use)).toThrow("the context was used after its command or query had ended");
 });
 
-test("below level 3 the context names the level, and a schema fails with an outcome that old clients know", () => {
-  const old = start(undefined, 2);
-  expect(old.run((_, context) => context === undefined)).toBe(true);
-  expect(() => old.service.apply(encodeJson(["whoAsks", 1]))).toThrow(
-    "context.caller needs a cluster of feature level 3",
-  );
-  const wrong = encodeJson(["double", "1"]);
-  expect(() => old.service.apply(wrong)).toThrow(new Error("double: no number"));
-  expect(() => start().service.apply(wrong)).toThrow(new InvalidArguments("double: no number"));
-
-  const commands = { depth: (_state: object, _: unknown, depth: Free = 0) => depth };
-  const released = defineService({ name: "released", initial: () => ({}), commands }).create();
-  released.state.setFeatureLevel?.(2);
-  expect(decodeJson(released.apply(encodeJson(["depth"])))).toBe(0);
-});
-
-test.each([
-  [3, "the readers of an event need a cluster of feature level 5: run destiny upgrade"],
-  [4, "context.emit takes no options"],
-])("at level %i, emit with readers emits nothing, and its caller is told to upgrade", (level, text) => {
-  const asked: unknown[] = [];
-  const { run } = start(undefined, level);
-  expect(() => run((_, { emit }) => emit("paid", 1, { readers: ["bank"] }), asked)).toThrow(
-    new RegExp(`^${text}$`),
-  );
-  expect(asked).toEqual([]);
-  expect(withReadersAdvice(text)).toContain("feature level 5");
+test("without an invocation the context names testService, and a schema still checks the argument", () => {
+  const { service } = start();
+  expect(() => service.apply(encodeJson(["whoAsks", 1]))).toThrow("in a unit test, use testService");
+  expect(() => service.apply(encodeJson(["double", "1"]))).toThrow(new InvalidArguments("double: no number"));
 });

@@ -1,5 +1,4 @@
 import { expect, test } from "vitest";
-import { decodeUtf8 } from "../../wire/utf8.ts";
 import { buildService, defineService } from "../defining/define-service.ts";
 import type { Service } from "../interface/service.ts";
 import { decodeJson } from "../values/canonical-json.ts";
@@ -14,10 +13,6 @@ const plain = defineService({
     numbers.set("b", 1);
   },
   commands: { set: ({ numbers }, key: string) => numbers.set(key, 0) },
-  queries: {
-    keys: ({ numbers }) => [...numbers.keys({ limit: 1 }), ...numbers.keys({ after: "a" })],
-    page: ({ numbers }) => numbers.page(),
-  },
 });
 const indexed = defineService({
   name: "numbers",
@@ -43,12 +38,12 @@ function finish({ state: { background } }: Service): void {
   while (background?.isPending() === true) background.step();
 }
 
-test("a collection without indexes and conversions stores plain JSON and no catalog, also after an upgrade", () => {
+test("a collection without indexes and conversions stores plain JSON, and an upgrade changes nothing", () => {
   const service = plain.create();
   const before = pagesOf(service.state);
   new Convertible(service, [plain, defineService({ ...next, version: 2, previous: plain })]).prepare("2")();
   expect(pagesOf(service.state)).toEqual(before);
-  expect(before.map(decodeUtf8).join()).not.toMatch(/##|@\[/);
+  expect(Buffer.concat(before).toString()).not.toContain("@[");
 });
 
 test("an index that an edit adds without a new version is built, also after an edit had removed it", () => {
@@ -73,25 +68,8 @@ test("a program must keep a conversion until no entry needs it", () => {
   expect(check(converted)).not.toThrow();
 });
 
-test("below level 4, indexes, conversions of entries and pages are refused, and ranges are as they were", () => {
-  const skipping = defineService({ ...next, version: 3, previous: doubled });
-  for (const version of [indexed, doubled, skipping])
-    expect(() => version.create().state.setFeatureLevel?.(3)).toThrow(/needs feature level 4 and has 3/);
-  expect(() => new Convertible(plain.create(), [plain, doubled]).prepare("2")).toThrow(
-    "raise the level alone",
-  );
-
-  const service = plain.create();
-  service.state.setFeatureLevel?.(3);
-  expect(decodeJson(service.query(plain.query("keys")))).toEqual(["a", "b", "a", "b"]);
-  expect(() => service.query(plain.query("page"))).toThrow("numbers.page needs a cluster of feature level 4");
-  service.state.setFeatureLevel?.(4, undefined, true);
-  expect(decodeJson(service.query(plain.query("keys")))).toEqual(["a", "b"]);
-  expect(decodeJson(service.query(plain.query("page")))).toMatchObject({ more: false });
-});
-
 /** Prepares the way back to `indexed` from a version whose conversion has failed for the entry "b". */
-function goingBack(level: number, more: object = {}) {
+function goingBack(more: object = {}) {
   const collections = { numbers: collection<number>().withIndexes({ value: (value) => value }) };
   const convertEach = { numbers: (old: number) => (old === 1 ? Number.NaN : old) };
   const bad = defineService({ ...next, collections, version: 2, previous: indexed, convertEach });
@@ -119,16 +97,13 @@ function goingBack(level: number, more: object = {}) {
 }
 
 test("going back from a conversion that has failed for one entry completes the index", () => {
-  const { trial, lookUp } = goingBack(5);
+  const { trial, lookUp } = goingBack();
   trial();
   expect(lookUp()).toEqual(["b", "a"]);
 });
 
-test.each([
-  ["at level 4", 4, {}],
-  ["with a convert", 5, { convert: () => undefined }],
-])("going back %s leaves a failed entry as it is, so the trial refuses", (_, level, more) => {
-  const { trial, lookUp } = goingBack(level, more);
+test("going back with a convert leaves a failed entry as it is, so the trial refuses", () => {
+  const { trial, lookUp } = goingBack({ convert: () => undefined });
   expect(trial).toThrow(/give revertTo repairEach.*"b"/);
   expect(lookUp).toThrow("is incomplete");
 });

@@ -34,17 +34,15 @@ test.each<["list" | "set", unknown, string]>([
   ["list", { from: 7 }, "a range of notes: from must be a string"],
   ["list", { reverse: "no" }, "a range of notes: reverse must be a boolean"],
   ["set", { ttl: 5 }, "notes.set takes no options"],
-])("%s with %j passes at level 3, and is refused once the level is 4", (name, options, message) => {
+])("%s with %j is refused", (name, options, message) => {
   const service = notes.create();
-  service.state.setFeatureLevel?.(3);
-  service.apply(notes.command(name, options));
-  service.state.setFeatureLevel?.(4, undefined, true);
   expect(() => service.apply(notes.command(name, options))).toThrow(new Error(message));
   expect(decodeJson(service.apply(notes.command("list", { from: "a", reverse: true })))).toEqual(["b", "a"]);
 });
 
-test("the ranges of initial and of convert are checked from level 4 on", () => {
-  const list = ({ notes }: { notes: Collection<number> }): void => void notes.keys({ prefx: "a" } as never);
+test("the ranges of initial and of convert are checked", () => {
+  const list = ({ notes }: { notes: Collection<number> }): void =>
+    void notes.keys({ prefx: "a" } as never).next();
   const next = defineService({
     name: "notes",
     version: 2,
@@ -54,10 +52,6 @@ test("the ranges of initial and of convert are checked from level 4 on", () => {
     convert: list,
     commands: {},
   });
-  const convertAt = (level: number) => () => new Convertible(notes.create(), [notes, next]).prepare("2");
-  const foundAt = (level: number) => () => next.create().state.setFeatureLevel?.(level);
-  for (const at of [convertAt, foundAt]) {
-    expect(at(3)).not.toThrow();
-    expect(at(4)).toThrow('no option "prefx"');
-  }
+  expect(() => new Convertible(notes.create(), [notes, next]).prepare("2")).toThrow('no option "prefx"');
+  expect(() => next.create()).toThrow('no option "prefx"');
 });

@@ -2,10 +2,12 @@ import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import * as fc from "fast-check";
 import { expect, expectTypeOf, test } from "vitest";
+import { PartEntries } from "../../replica/checkpoints/forms/tree-form.ts";
+import { Part } from "../../replica/state/tree/tree-parts.ts";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { StateTree } from "../../state-tree/state-tree.ts";
 import { type DefinedService, defineService } from "../defining/define-service.ts";
-import type { Collection } from "../interface/collection-types.ts";
+import type { OrderedCollection } from "../interface/collection-types.ts";
 import type { Service } from "../interface/service.ts";
 import { collection } from "./collection.ts";
 
@@ -15,7 +17,7 @@ type Step =
 /** Runs several steps as one command, and can be asked for everything. */
 const store = defineService({
   name: "store",
-  collections: { numbers: collection<number>(), others: collection<{ list: number[] }>() },
+  collections: { numbers: collection<number>() },
   commands: {
     run: ({ numbers }, { steps }: { steps: Step[] }) =>
       steps.map((step) => {
@@ -37,10 +39,6 @@ const store = defineService({
       }
       return seen;
     },
-    put: ({ others }, { key, value }: { key: string; value: { list: number[] } }) => others.set(key, value),
-    spoil: ({ others }) => {
-      others.get("a")?.list.push(1);
-    },
   },
   queries: {
     all: ({ numbers }, range?: { prefix?: string; from?: string; to?: string; reverse?: boolean }) => [
@@ -53,10 +51,10 @@ const store = defineService({
 });
 
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
-/** Where the state of a service is in clusters of today; without this, it is as in clusters of old. */
+/** Moves the state into a tree, as a replica does. */
 function inTree(service: Service): StateTree {
   const tree = new StateTree(new HotNodes(digestOf, new ModelDisk(), 1));
-  service.state.moveInto?.(tree);
+  service.state.moveInto?.(new PartEntries(tree, Part.Map));
   return tree;
 }
 const contentOf = (tree: StateTree): string[] =>
@@ -126,12 +124,10 @@ test("deleted entries leave no data, also with thousands of keys", () => {
   for (let i = 0; i < keys.length; i += 100)
     ask(service, "run", { steps: keys.slice(i, i + 100).map((set) => ({ set, value: 1 })) });
   expect(ask(service, "all", { from: "04998" })).toHaveLength(2);
-  // An index entry for a key, more or less: no node has got out of hand.
-  expect(Math.max(...[...tree.entries()].map(({ value }) => value.length))).toBeLessThan(1_100);
   for (let i = 0; i < keys.length; i += 100)
     ask(service, "run", { steps: keys.slice(i, i + 100).map((each) => ({ delete: each })) });
   expect(ask(service, "all")).toEqual([]);
-  expect([...tree.entries()]).toHaveLength(2); // The head of the index, and its one empty leaf.
+  expect(contentOf(tree)).toEqual([expect.stringContaining("##={")]);
 });
 
 test("an iteration over a changing collection skips deleted entries and repeats none", () => {
@@ -153,20 +149,13 @@ test("an exceeded limit or an invalid key or value throws a message, and changes
   expect(run("a", "x".repeat(262_080))).toThrow(
     "a value in numbers has 262082 bytes of JSON, and may have 262080",
   );
-  expect(run(5, 1)).toThrow("a key in numbers is text, not number");
+  expect(run(5, 1)).toThrow("a key in numbers is text: for numbers and lists");
   expect(run("a", undefined)).toThrow("undefined is not plain data");
   expect(() => ask(service, "cheat")).toThrow("a query does not change the state");
   expect([...tree.entries()]).toEqual([]);
   run("\0".repeat(1_024), "x".repeat(262_078))(); // What is allowed fits.
   run("é".repeat(512), 1)();
   expect(ask(service, "size")).toBe(2);
-});
-
-test("at feature level 2 a value is a copy, and a change of it throws", () => {
-  const service = store.create();
-  service.state.setFeatureLevel?.(2);
-  ask(service, "put", { key: "a", value: { list: [1] } });
-  expect(() => ask(service, "spoil")).toThrow(TypeError);
 });
 
 test("a new cluster can begin with entries, and names have a form", () => {
@@ -176,7 +165,7 @@ test("a new cluster can begin with entries, and names have a form", () => {
     initial: ({ accounts }) => accounts.set("alice", { balance: 100 }),
     commands: {
       close({ accounts }, { owner }: { owner: string }) {
-        expectTypeOf(accounts).toEqualTypeOf<Collection<{ balance: number }>>();
+        expectTypeOf(accounts).toEqualTypeOf<OrderedCollection<{ balance: number }>>();
         // @ts-expect-error a balance is a number
         if (accounts.size < 0) accounts.set(owner, { balance: "1" });
         return accounts.delete(owner);

@@ -14,7 +14,7 @@ const find = (users: StoredCollection, email: string) => [...users.index("byEmai
 let reads = 0;
 
 /** Runs `body` in a command that has added so many users after the first, each after a lookup. */
-function afterLookups(count: number, body: Body, rules: "0.6" | "0.7" = "0.7"): Json {
+function afterLookups(count: number, body: Body): Json {
   const run = ({ users }: { users: StoredCollection }): unknown => {
     const first = { email: "old", city: "Bern", credit: 0 };
     users.set("first", first);
@@ -25,8 +25,8 @@ function afterLookups(count: number, body: Body, rules: "0.6" | "0.7" = "0.7"): 
     }
     return body(users, first);
   };
-  const collections = { users: rules === "0.7" ? indexed.withSums("credit") : indexed };
-  const service = defineService({ name: "s", rules, collections, commands: { run } } as never).create();
+  const collections = { users: indexed.withSums("credit") };
+  const service = defineService({ name: "s", collections, commands: { run } } as never).create();
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   reads = 0;
   return decodeJson(service.apply(encodeJson(["run"])));
@@ -42,9 +42,8 @@ test("the reads of many lookups grow with their number, and not with its square"
   expect(reads).toBeLessThan(REREAD_VALUES_MAX + 1_000 * (RECENT_VALUES + 5));
 });
 
-test("few lookups, and all lookups under earlier rules, see every change in place", () => {
+test("few lookups see every change in place", () => {
   expect(afterLookups(100, changeAndFind)).toEqual(["first"]);
-  expect(afterLookups(200, changeAndFind, "0.6")).toEqual(["first"]);
 });
 
 test("later lookups see the change of a value that was got again, also with a lookup in between", () => {

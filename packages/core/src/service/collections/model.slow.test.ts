@@ -65,14 +65,12 @@ function act({ items }: Items, [kind, key, group, rank]: Action, indexes: KeyFun
   }
 }
 
-/** With `orderedFrom`, the versions from that place on name the rules "0.7", except the last version. */
-function versionAt(at: number, orderedFrom = PLANS.length): ServiceVersion {
+function versionAt(at: number): ServiceVersion {
   const [indexes, converts] = present(PLANS[at], "a plan");
   const definition = {
     name: "model",
     version: at + 1,
-    previous: at > 0 ? versionAt(at - 1, orderedFrom) : undefined,
-    rules: at >= orderedFrom && at < PLANS.length - 1 ? "0.7" : undefined,
+    previous: at > 0 ? versionAt(at - 1) : undefined,
     collections: { items: collection<Item>().withIndexes(indexes), other: collection<number>() },
     convertEach: converts ? { items: convertTo(at + 1) } : undefined,
     commands: {
@@ -93,12 +91,10 @@ function versionAt(at: number, orderedFrom = PLANS.length): ServiceVersion {
 class Machine {
   readonly #nodes = new HotNodes((bytes: Uint8Array) => hash("sha256", bytes, "binary"), new MemoryNodes());
   #tree = new StateTree(this.#nodes);
-  readonly #orderedFrom: number | undefined;
   service: Service;
   place = 0;
 
-  constructor(orderedFrom?: number) {
-    this.#orderedFrom = orderedFrom;
+  constructor() {
     this.service = this.#open(0);
   }
 
@@ -115,7 +111,7 @@ class Machine {
   }
 
   upgrade(place: number): void {
-    const line = lineOf(versionAt(place, this.#orderedFrom)).slice(this.place);
+    const line = lineOf(versionAt(place)).slice(this.place);
     new Convertible(this.service, line).prepare(`${place + 1}`)();
     this.place = place;
     this.restart();
@@ -127,7 +123,7 @@ class Machine {
 
   #open(place: number): Service {
     const { root } = this.#tree.capture();
-    const service = versionAt(place, this.#orderedFrom).create();
+    const service = versionAt(place).create();
     this.#tree = new StateTree(this.#nodes);
     service.state.moveInto?.(new PartEntries(this.#tree, Part.Map));
     this.#tree.adopt(root);
@@ -163,8 +159,8 @@ class Run {
   readonly #random: () => number;
   readonly #keyCount: number;
 
-  constructor(seed: number, keyCount: number, orderedFrom?: number) {
-    this.machines = [new Machine(orderedFrom), new Machine(orderedFrom)];
+  constructor(seed: number, keyCount: number) {
+    this.machines = [new Machine(), new Machine()];
     this.#random = agreedRandom(`${seed}`.padEnd(32), 0);
     this.#keyCount = keyCount;
   }
@@ -283,10 +279,10 @@ class Run {
   }
 }
 
-test.each([[1], [2], [3, 0], [5, 1]])(
+test.each([1, 2, 3, 5])(
   "indexes and conversions behave as on a Map, through upgrades and restarts (seed %i)",
-  (seed, orderedFrom?: number) => {
-    const run = new Run(seed, 450, orderedFrom);
+  (seed) => {
+    const run = new Run(seed, 450);
     run.fill();
     for (let place = 0; place < PLANS.length; place += 1 + Number(place < 4 && run.below(4) === 0)) {
       if (place > 0) run.upgrade(place);
@@ -300,12 +296,12 @@ test.each([[1], [2], [3, 0], [5, 1]])(
     run.finish();
     expect(Math.min(run.lookups.answered, run.lookups.refused)).toBeGreaterThan(5);
     const indexIds = run.machines[0].content.flatMap((line) => /^.?##(\d+)#/.exec(line)?.[1] ?? []);
-    expect(new Set(indexIds).size, "the nodes of dropped indexes are deleted").toBe(1);
+    expect(new Set(indexIds).size, "the rows of dropped indexes are deleted").toBe(1);
   },
 );
 
-test("steps in the order of the state's pages reach every entry of a large collection that commands change meanwhile", () => {
-  const run = new Run(4, 10_100);
+test("steps reach every entry of a large collection that commands change meanwhile", () => {
+  const run = new Run(4, 2_100);
   run.upgrade(4);
   run.fill();
   run.upgrade(5);
@@ -315,33 +311,8 @@ test("steps in the order of the state's pages reach every entry of a large colle
     run.step();
     expect(before - remaining()).toBeGreaterThan(0);
     expect(before - remaining()).toBeLessThanOrEqual(250);
-    if (before > 5_000 && remaining() <= 5_000)
-      expect(run.machines[0].content.join()).toMatch(/"cursor":\{"page"/);
     run.randomCommand();
     run.machines[0].restart();
   }
   run.finish();
-});
-
-test("a collection moves into the ordered tree between commands, restarts and a further upgrade", () => {
-  const run = new Run(6, 1_700, 1);
-  const [machine] = run.machines;
-  run.fill();
-  run.upgrade(1);
-  let steps = 0;
-  for (; machine.background.progress()[0]?.move !== undefined; steps += 1) {
-    if (steps === 3) run.upgrade(3);
-    for (let count = 0; count < 3; count += 1) run.randomCommand();
-    machine.restart();
-    run.check(steps > 0);
-    run.check();
-    run.step();
-  }
-  run.finish();
-  expect(steps).toBe(4);
-  const hashed = machine.content.filter((line) => line.charCodeAt(0) === Part.Map);
-  expect(
-    hashed.map((line) => line.slice(1, line.indexOf("="))),
-    "only the catalog is left",
-  ).toEqual(["##"]);
 });

@@ -21,9 +21,8 @@ const definition = defineService({
   },
 });
 
-function page(level: number, index: string | null, range: object): { entries: unknown; next: string } {
+function page(index: string | null, range: object): { entries: unknown; next: string } {
   const service = definition.create();
-  service.state.setFeatureLevel?.(level);
   return decodeJson(service.query(definition.query("page", [index, { limit: 1, ...range }]))) as never;
 }
 
@@ -34,38 +33,22 @@ test.each<[string, string | null, object, string]>([
   ["the other direction", "up", { ...FROM, reverse: true }, "another index, range or direction"],
   ["another prefix", "up", { ...FROM, prefix: [0] }, "another index, range or direction"],
   ["a range without its bound", "up", {}, "another index, range or direction"],
-  ["a later range", "up", { from: [0, 2] }, "outside the range"],
   ["the collection", null, {}, "belongs to an index"],
-])("an index's cursor is refused by %s from level 5", (_, index, range, message) => {
-  const second = (level: number) => () =>
-    page(level, index, { ...range, after: page(level, "up", FROM).next });
-  expect(second(5)).toThrow(message);
-  expect(second(4)).not.toThrow();
+])("an index's cursor is refused by %s", (_, index, range, message) => {
+  expect(() => page(index, { ...range, after: page("up", FROM).next })).toThrow(message);
 });
 
-test("a cursor of either level continues at level 5, also with another limit and a bound that has moved", () => {
-  const cursors = [4, 5].map((level) => page(level, "up", { to: [0, 9] }).next);
-  expect(cursors[0]).toBe("n8 nbff  k1");
-  for (const after of cursors)
-    expect(page(5, "up", { to: [0, 3], limit: 5, after }).entries).toEqual([["k2", 2]]);
+test("a cursor continues with another limit and a bound that has moved, also if it is only a row", () => {
+  for (const after of [page("up", { to: [0, 9] }).next, "n8 nbff  k1"])
+    expect(page("up", { to: [0, 3], limit: 5, after }).entries).toEqual([["k2", 2]]);
 });
 
 test("a cursor that was cut is refused", () => {
-  expect(() => page(5, "up", { after: page(5, "up", {}).next.slice(0, -1) })).toThrow("after belongs to");
+  expect(() => page("up", { after: page("up", {}).next.slice(0, -1) })).toThrow("after belongs to");
 });
 
-test.each([{ prefix: "j" }, { from: "k2" }, { to: "k1" }])(
-  "a collection's page %j refuses a key outside it from level 5",
-  (range) => {
-    expect(() => page(5, null, { ...range, after: "k1" })).toThrow("outside the range");
-    expect(() => page(4, null, { ...range, after: "k1" })).not.toThrow();
-    expect(() => page(5, null, { ...range, after: "" })).not.toThrow();
-  },
-);
-
-test("a descending page of a collection refuses an empty after from level 5", () => {
-  expect(page(4, null, { reverse: true, after: "" }).entries).toEqual([]);
-  expect(() => page(5, null, { reverse: true, after: "" })).toThrow("no key follows an empty after");
+test("a descending page of a collection refuses an empty after", () => {
+  expect(() => page(null, { reverse: true, after: "" })).toThrow("no key follows an empty after");
 });
 
 test.each<[string | null, object, object, unknown]>([
@@ -74,13 +57,11 @@ test.each<[string | null, object, object, unknown]>([
   ["up", { to: [0, 9] }, { to: [0, 1] }, []],
   [null, { from: "k1" }, { from: "k3" }, [["k3", 3]]],
   [null, { to: "k9", reverse: true }, { to: "k2" }, [["k1", 1]]],
-])("a page of %s, %j continues with the bound %j at levels 4 and 6", (index, range, moved, entries) => {
-  for (const level of [4, 6])
-    expect(page(level, index, { ...range, ...moved, after: page(level, index, range).next }).entries).toEqual(
-      entries,
-    );
+])("a page of %s, %j continues with the bound %j", (index, range, moved, entries) => {
+  expect(page(index, { ...range, ...moved, after: page(index, range).next }).entries).toEqual(entries);
 });
 
-test("a key without the range's prefix is refused at level 6 too", () => {
-  expect(() => page(6, null, { prefix: "j", after: "k1" })).toThrow("outside the range");
+test("a key without the range's prefix is refused", () => {
+  expect(() => page(null, { prefix: "j", after: "k1" })).toThrow("outside the range");
+  expect(() => page(null, { prefix: "j", after: "" })).not.toThrow();
 });

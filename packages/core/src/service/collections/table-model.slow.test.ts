@@ -95,7 +95,6 @@ function drain({ rows }: State): void {
 
 const definition = buildService({
   name: "tables",
-  rules: "0.7",
   collections,
   commands: { run: (state: State, actions: Action[]) => actions.map((each) => act(state, each)), drain },
 } as never);
@@ -167,6 +166,6 @@ test.each(["get", "has", "count", "page"] as const)("a long key or bound of %s c
     const long = "é".repeat(320_000);
     return notes[method](method === "get" || method === "has" ? long : { to: long });
   };
-  const notes = { name: "notes", rules: "0.7", collections: { notes: collection() }, commands: { read } };
+  const notes = { name: "notes", collections: { notes: collection() }, commands: { read } };
   expect(call(buildService(notes as never).create(), "read").units).toBeGreaterThan(5_000);
 });

@@ -1,7 +1,9 @@
 // biome-ignore-all lint/suspicious/noAssignInExpressions: these idioms are what is tested.
+
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { collection } from "../collections/collection.ts";
 import type { Service } from "../interface/service.ts";
 import { OPEN_BYTES_MAX } from "../storage/open-values.ts";
@@ -12,12 +14,12 @@ import { defineService } from "./define-service.ts";
 type Free = any;
 
 /** Runs any function as a command or query of a service with this kind of state. */
-function start(state: object, featureLevel: number) {
+function start(state: object) {
   let next: (state: Free) => unknown;
   const run = (each: unknown): unknown => next(each);
   const definition = { name: "any", ...state, commands: { command: run }, queries: { query: run } };
   const service: Service = defineService(definition as Free).create();
-  service.state.setFeatureLevel?.(featureLevel);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   return {
     command(body: typeof next): unknown {
       next = body;
@@ -32,12 +34,9 @@ function start(state: object, featureLevel: number) {
 
 const ITEMS = { collections: { items: collection() } };
 
-test.each([
-  [1, []],
-  [2, []],
-  [3, ["first"]],
-])("a change after an assignment counts from level 3 on: level %i gives %j", (level, expected) => {
-  const plain = start({ initial: () => ({}) }, level);
+test("a change after an assignment counts", () => {
+  const expected = ["first"];
+  const plain = start({ initial: () => ({}) });
   plain.command((state) => (state.list ??= []).push("first"));
   expect(plain.query((state) => state.list)).toEqual(expected);
 
@@ -46,7 +45,7 @@ test.each([
     items.set(key, list);
     list.push("first");
   };
-  const stored = start({ ...ITEMS, initial: fill }, level);
+  const stored = start({ ...ITEMS, initial: fill });
   stored.command((state) => fill(state, "command"));
   expect(stored.query(({ items }) => [items.get("initial"), items.get("command")])).toEqual([
     expected,
@@ -68,7 +67,7 @@ test("a command does to a collection what it does to a Map, or fails and changes
   const program = fc.array(fc.tuple(fc.constantFrom(...statements), fc.constantFrom("a", "b", "c")));
   await fc.assert(
     fc.property(fc.array(fc.tuple(program, fc.boolean()), { maxLength: 5 }), (commands) => {
-      const service = start(ITEMS, 3);
+      const service = start(ITEMS);
       let model: Free = {};
       for (const [steps, fails] of commands) {
         const run = (items: Free, held = [{ n: 1 }]) =>
@@ -87,13 +86,9 @@ test("a command does to a collection what it does to a Map, or fails and changes
   );
 });
 
-test("values of a collection are frozen in a query, at level 2, and once a command has read 16 MiB", () => {
+test("values of a collection are frozen in a query, and once a command has read 16 MiB", () => {
   const change = ({ items }: Free): unknown => items.get("0").push(1);
-  const old = start(ITEMS, 2);
-  old.command(({ items }) => items.set("0", []));
-  expect(() => old.command(change)).toThrow(TypeError);
-
-  const service = start(ITEMS, 3);
+  const service = start(ITEMS);
   service.command(({ items }) => items.set("0", []));
   expect(() => service.query(change)).toThrow(TypeError);
   const large = "x".repeat(250_000);
@@ -116,7 +111,7 @@ test.each<[string, object, (state: Free) => Free]>([
     (state) => state,
   ],
 ])("a command that writes after await does not change a state of %s", async (_kind, state, itemOf) => {
-  const service = start(state, 3);
+  const service = start(state);
   const late = async (item: Free): Promise<void> => {
     await null;
     item.n = 2;
@@ -127,7 +122,7 @@ test.each<[string, object, (state: Free) => Free]>([
   expect(service.query((each) => itemOf(each).n)).toBe(1);
 });
 
-test("async functions are refused by the types and from level 3 on, and fail as before in an old cluster", () => {
+test("async functions are refused by the types and by a replica", () => {
   const commands = {
     add: async () => {
       throw new Error("too little");
@@ -136,12 +131,9 @@ test("async functions are refused by the types and from level 3 on, and fail as 
   const queries = { sum: async (state: { readonly sum: number }) => state.sum };
   // @ts-expect-error commands and queries must not be async
   const till = defineService({ name: "till", initial: () => ({ sum: 0 }), commands, queries });
-  const refused = (): unknown => till.create().state.setFeatureLevel?.(3);
+  const refused = (): unknown => till.create().state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
   expect(refused).toThrow(ConfigurationError);
   expect(refused).toThrow('the service "till" has async functions (add, sum)');
-  const old = till.create();
-  old.state.setFeatureLevel?.(2);
-  expect(() => old.apply(encodeJson(["add"]))).toThrow("an instance of a class is not plain data");
 });
 
 test("a function whose result has the type any or unknown is accepted", () => {

@@ -35,6 +35,8 @@ test.each(Object.entries(CHANGES))("the growth for %s equals the growth of the J
   const size = (): number => new TextEncoder().encode(JSON.stringify(state)).length;
   const before = size();
   const reserved: number[] = [];
-  new Transaction(true, (bytes) => reserved.push(bytes)).change(state, (draft) => change(draft as State));
+  new Transaction(undefined, (bytes) => reserved.push(bytes)).change(state, (draft) =>
+    change(draft as State),
+  );
   expect(reserved).toEqual([size() - before]);
 });

@@ -1,61 +1,40 @@
 import { expect, test } from "vitest";
 import { collection } from "../collections/collection.ts";
 import { defineService } from "../defining/define-service.ts";
-import { decodeJson, type Json } from "../values/canonical-json.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import { markObject } from "../values/inherited-members.ts";
 
-const initial = () => ({ item: { n: 1 }, names: ["valueOf"], counts: { toString: 1 } });
+const initial = () => ({ item: { n: 1 } });
 type State = ReturnType<typeof initial>;
 
-function resultOf(use: (state: State) => unknown, args: Json = null, level = 5): unknown {
+function resultOf(use: (state: State) => unknown): unknown {
   const defined = defineService({
     name: "any",
     initial,
-    commands: { run: (state, _: unknown) => use(state) },
+    commands: { run: (state) => use(state) },
   });
   const service = defined.create();
-  service.state.setFeatureLevel?.(level);
-  return decodeJson(service.apply(defined.command("run", args)));
+  return decodeJson(service.apply(defined.command("run")));
 }
 
-test("an object of the state inherits constructor and valueOf at level 5, and nothing at level 4", () => {
-  const inherits = ({ item }: State) => [
-    ...[item.constructor === Object, item.valueOf === Object.prototype.valueOf, "toString" in item],
-    ...[Object.hasOwn(item, "toString"), "__proto__" in item],
+test("an object of the state inherits a member only for the lookup that the compiler has marked", () => {
+  const lookUp = ({ item }: State) => [
+    (markObject(item) as object).constructor === Object,
+    typeof item.constructor,
+    "toString" in (markObject(item) as object),
+    "toString" in item,
+    "__proto__" in (markObject(item) as object),
   ];
-  expect(resultOf(inherits, "the value of a construction")).toEqual([true, true, true, false, false]);
-  expect(resultOf(inherits, null, 4)).not.toContain(true);
+  expect(resultOf(lookUp)).toEqual([true, "undefined", true, false, false]);
 });
 
-test.each<[Json]>([
-  ["constructor"],
-  [" Constructor"],
-  ["Constructor@example.org"],
-  ["cón-structor"],
-  [{ to: ["a/constructor"] }],
-  [{ constructor: 1 }],
-])("an object of the state has no constructor in a call with the argument %j", (args) => {
-  expect(resultOf(({ item }) => [typeof item.constructor, "constructor" in item], args)).toEqual([
-    "undefined",
-    false,
-  ]);
-});
-
-test("a name that a command has read from the state finds no inherited member", () => {
-  const lookUp = ({ item, names, counts }: State) =>
-    [...names, ...Object.keys(counts)].map((name) => typeof Reflect.get(item, name));
-  expect(resultOf(lookUp)).toEqual(["undefined", "undefined"]);
-});
-
-test("an assignment to an object that inherits from the state changes the state only at level 4", () => {
+test("an assignment to an object that inherits from the state does not change the state", () => {
   const assign = ({ item }: State) => [Object.assign(Object.create(item), { n: 2 }).n, item.n];
-  expect([resultOf(assign), resultOf(assign, null, 4)]).toEqual([
-    [2, 1],
-    [2, 2],
-  ]);
+  expect(resultOf(assign)).toEqual([2, 1]);
 });
 
 test.each(["value.inner.n = 2", "delete value.inner"])(
-  "%s outside strict mode fails a query of a collection at level 5, and is ignored at level 4",
+  "%s outside strict mode fails a query of a collection",
   (change) => {
     const defined = defineService({
       name: "any",
@@ -65,9 +44,6 @@ test.each(["value.inner.n = 2", "delete value.inner"])(
       queries: { run: ({ items }) => new Function("value", change)(items.get("a")) as null },
     });
     const service = defined.create();
-    service.state.setFeatureLevel?.(5);
     expect(() => service.query(defined.query("run"))).toThrow("read only in a query");
-    service.state.setFeatureLevel?.(4);
-    expect(decodeJson(service.query(defined.query("run")))).toBeNull();
   },
 );

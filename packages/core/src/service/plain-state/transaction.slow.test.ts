@@ -92,47 +92,44 @@ function objectsIn(value: unknown): unknown[] {
     : [];
 }
 
-test.each([false, true])(
-  "a command does what it does on a plain object, or changes nothing (drops undefined: %s)",
-  async (drops) => {
-    const outcomes = { committed: 0, refused: 0, thrown: 0 };
-    await fc.assert(
-      fc.property(fc.array(fc.tuple(program, fc.nat(4)), { minLength: 1, maxLength: 4 }), (commands) => {
-        const root = copyOf(INITIAL);
-        for (const [statements, dice] of commands) {
-          const before = copyOf(root);
-          const plain = copyOf(root);
-          const expected = run(plain, statements);
-          let after = before;
-          let outcome: keyof typeof outcomes = "thrown";
-          try {
-            if (dice > 0) {
-              after = decodeJson(encodeJson(plain, drops));
-              outcome = "committed";
-            }
-          } catch {
-            outcome = "refused";
+test("a command does what it does on a plain object, or changes nothing", async () => {
+  const outcomes = { committed: 0, refused: 0, thrown: 0 };
+  await fc.assert(
+    fc.property(fc.array(fc.tuple(program, fc.nat(4)), { minLength: 1, maxLength: 4 }), (commands) => {
+      const root = copyOf(INITIAL);
+      for (const [statements, dice] of commands) {
+        const before = copyOf(root);
+        const plain = copyOf(root);
+        const expected = run(plain, statements);
+        let after = before;
+        let outcome: keyof typeof outcomes = "thrown";
+        try {
+          if (dice > 0) {
+            after = decodeJson(encodeJson(plain, true));
+            outcome = "committed";
           }
-          let observed: unknown;
-          const command = (): void =>
-            new Transaction(drops).change(root, (state) => {
-              observed = run(state, statements);
-              if (dice === 0) throw new RangeError("the command fails");
-            });
-          if (outcome === "committed") command();
-          else expect(command).toThrow(outcome === "thrown" ? RangeError : PlainDataError);
-          outcomes[outcome] += 1;
-          expect(textOf(observed)).toBe(textOf(expected));
-          expect(textOf(copyOf(root))).toBe(textOf(after));
-          const objects = objectsIn(root);
-          expect(new Set(objects).size, "no object is stored in two places").toBe(objects.length);
+        } catch {
+          outcome = "refused";
         }
-      }),
-      { numRuns: 1_500 },
-    );
-    for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(300);
-  },
-);
+        let observed: unknown;
+        const command = (): void =>
+          new Transaction().change(root, (state) => {
+            observed = run(state, statements);
+            if (dice === 0) throw new RangeError("the command fails");
+          });
+        if (outcome === "committed") command();
+        else expect(command).toThrow(outcome === "thrown" ? RangeError : PlainDataError);
+        outcomes[outcome] += 1;
+        expect(textOf(observed)).toBe(textOf(expected));
+        expect(textOf(copyOf(root))).toBe(textOf(after));
+        const objects = objectsIn(root);
+        expect(new Set(objects).size, "no object is stored in two places").toBe(objects.length);
+      }
+    }),
+    { numRuns: 1_500 },
+  );
+  for (const count of Object.values(outcomes)) expect(count).toBeGreaterThan(300);
+});
 
 test("a reference that a command kept cannot change the state", () => {
   const root = { list: [{ n: 1 }] };
@@ -141,7 +138,7 @@ test("a reference that a command kept cannot change the state", () => {
     state.list.push(mine);
     return { list: state.list, item: state.list[0], shift: state.list.shift };
   });
-  mine.n = 9;
+  expect(() => (mine.n = 9)).toThrow(TypeError);
   const attempts = [() => list.push(1), () => (item.n = 9), () => delete item.n, () => item.n, shift];
   for (const attempt of attempts) {
     expect(attempt).toThrow(StateOutsideCommandError);

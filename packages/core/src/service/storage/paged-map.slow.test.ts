@@ -1,15 +1,10 @@
-import { hash } from "node:crypto";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { HotNodes } from "../../state-tree/hot-nodes.ts";
-import { MemoryNodes } from "../../state-tree/node-store.ts";
-import { StateTree } from "../../state-tree/state-tree.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { MalformedOperation } from "../interface/service.ts";
 import { PagedMap } from "./paged-map.ts";
 
-const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 const key = fc.oneof(
   fc.constantFrom("", "a", "b", "__proto__", "constructor", "\uffff", "😀"),

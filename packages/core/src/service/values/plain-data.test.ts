@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { collection } from "../collections/collection.ts";
 import { defineService } from "../defining/define-service.ts";
 import type { Invocation } from "../interface/invocation.ts";
@@ -14,12 +15,12 @@ const PLAIN = { initial: () => ({ list: [{ n: 1 }, { n: 2 }], item: { note: "x" 
 const COLLECTIONS = { collections: { items: collection() } };
 const NAN = Number.NaN;
 
-function start(definition: object, level = 4, founding?: unknown) {
+function start(definition: object, founding?: unknown) {
   let body: Body;
   const commands = { run: (state: unknown, _: unknown, context: unknown) => body(state, context) };
   const defined = defineService({ name: "any", ...definition, commands } as Free);
   const service = defined.create();
-  service.state.setFeatureLevel?.(level, founding as Json);
+  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, founding as Json);
   const asked: Json[] = [];
   const invocation: Partial<Invocation> = {
     emit: ({ data }) => asked.push(decodeJson(data)),
@@ -74,27 +75,26 @@ test("undefined members are dropped from arguments, results, events, scheduled c
 });
 
 test("undefined members are dropped from founding data and from the first state", () => {
-  const founded = start({ initial: (data: object) => ({ keys: Object.keys(data) }) }, 4, {
-    a: undefined,
-    b: 1,
-  });
+  const founded = start(
+    { initial: (data: object) => ({ keys: Object.keys(data) }) },
+    {
+      a: undefined,
+      b: 1,
+    },
+  );
   expect(founded.run((state) => state)).toEqual({ keys: ["b"] });
   expect(start({ initial: () => ({ a: undefined }) }).run((state) => Object.keys(state))).toEqual([]);
   const filled = start({ ...COLLECTIONS, initial: ({ items }: Free) => items.set("a", { b: undefined }) });
   expect(filled.run(({ items }) => items.get("a"))).toStrictEqual({});
 });
 
-test("a conversion drops undefined members from level 4 on", () => {
-  const convert = (level: number) => {
-    const { defined, service } = start(PLAIN, level);
-    const next = start({ ...PLAIN, version: 2, previous: defined, convert: () => ({ a: undefined }) });
-    const running = new Convertible(service, [defined, next.defined]);
-    running.prepare("2")();
-    next.service.state.load(pagesOf(running.service.state));
-    return next.run((state) => state);
-  };
-  expect(convert(4)).toStrictEqual({});
-  expect(() => convert(3)).toThrow("undefined is not plain data");
+test("a conversion drops undefined members", () => {
+  const { defined, service } = start(PLAIN);
+  const next = start({ ...PLAIN, version: 2, previous: defined, convert: () => ({ a: undefined }) });
+  const running = new Convertible(service, [defined, next.defined]);
+  running.prepare("2")();
+  next.service.state.load(pagesOf(running.service.state));
+  expect(next.run((state) => state)).toStrictEqual({});
 });
 
 const UNDEFINED = "undefined is not plain data";
@@ -132,28 +132,10 @@ test.each<[path: string, reason: string, definition: object, mistake: Body]>([
       items.get("a").push(NAN);
     },
   ],
-])(
-  "level 4 names the path %s, and level 3 answers as version 0.3.0: %s",
-  (path, reason, definition, mistake) => {
-    expect(messageOf(() => start(definition).run(mistake))).toBe(
-      `${path}: ${reason}${reason === UNDEFINED ? ADVICE : ""}`,
-    );
-    expect(messageOf(() => start(definition, 3).run(mistake))).toBe(reason);
-  },
-);
-
-test.each<[string, object, Body]>([
-  [UNDEFINED, PLAIN, () => ({ a: undefined })],
-  [UNDEFINED, PLAIN, (state) => void Object.assign(state, { a: undefined })],
-  [UNDEFINED, PLAIN, (state) => void Object.assign(state, { a: { b: undefined } })],
-  [UNDEFINED, COLLECTIONS, ({ items }) => items.set("a", { b: undefined })],
-  [`emit any: ${UNDEFINED}`, PLAIN, (_, { emit }) => emit("any", { a: undefined })],
-  [`schedule run: ${UNDEFINED}`, PLAIN, (_, { schedule }) => schedule(1, "run", { a: undefined })],
-])("level 3 refuses an undefined member until the level is raised: %s", (message, definition, body) => {
-  const { service, run } = start(definition, 3);
-  expect(messageOf(() => run(body))).toBe(message);
-  service.state.setFeatureLevel?.(4, undefined, true);
-  expect(() => run(body)).not.toThrow();
+])("an error names the path %s: %s", (path, reason, definition, mistake) => {
+  expect(messageOf(() => start(definition).run(mistake))).toBe(
+    `${path}: ${reason}${reason === UNDEFINED ? ADVICE : ""}`,
+  );
 });
 
 test("arguments, events, scheduled commands, founding data and the first state are named by their paths", () => {
@@ -161,7 +143,7 @@ test("arguments, events, scheduled commands, founding data and the first state a
   expect(() => (defined as Free).command("run", { a: [NAN] })).toThrow(/^argument\.a\[0\]: NaN/);
   expect(() => run((_, { emit }) => emit("any", { a: NAN }))).toThrow("emit any: data.a: NaN");
   expect(() => run((_, { schedule }) => schedule(1, "run", [NAN]))).toThrow("schedule run: argument[0]: NaN");
-  expect(() => start({ initial: (data: object) => data }, 4, { a: NAN })).toThrow("data.a: NaN");
+  expect(() => start({ initial: (data: object) => data }, { a: NAN })).toThrow("data.a: NaN");
   expect(() => start({ initial: () => ({ a: new Set() }) })).toThrow("state.a: an instance of a class");
 });
 

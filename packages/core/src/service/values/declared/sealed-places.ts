@@ -1,6 +1,6 @@
 // The check by which every client and gateway holds back a plain value.
 import type { StandardSchema } from "../standard-schema.ts";
-import { ANY_FORM, formOf, isArkType3 } from "./forms.ts";
+import { ANY_FORM, formOf } from "./forms.ts";
 import { isWithin, outlineOf, type Path, type Recursion, type Way } from "./places.ts";
 import { isReference } from "./references.ts";
 import { isAttachmentLabel, isSealed } from "./sealed-value.ts";
@@ -15,8 +15,6 @@ export interface SealedPlace extends Way {
   readonly isAttachment?: true;
   /** Where the argument's schema contains itself. Only the first place lists them. */
   readonly recursions?: readonly Recursion[];
-  /** Whether the schema is of ArkType 3, in which release 0.8.0 finds no place. */
-  readonly isOfArkType3?: true;
 }
 
 /** A command or query, with the sealed places of its argument. */
@@ -41,7 +39,6 @@ interface Task extends Found {
 /** The places of a schema's sealed values and attachments. */
 export function sealedPlacesOf(schema: StandardSchema): SealedPlace[] {
   const { places: all, recursions } = outlineOf(schema);
-  const library = isArkType3(schema) && ({ isOfArkType3: true } as const);
   const places = new Map<string, SealedPlace>();
   for (const { declaration, ...place } of all) {
     const isAttachment = declaration.kind === "attachment";
@@ -49,7 +46,7 @@ export function sealedPlacesOf(schema: StandardSchema): SealedPlace[] {
     const key = JSON.stringify([name, place.path]);
     const first = places.size === 0 && recursions.length > 0 && { recursions };
     if (name !== undefined && !places.has(key))
-      places.set(key, { name, ...place, ...(isAttachment && { isAttachment }), ...first, ...library });
+      places.set(key, { name, ...place, ...(isAttachment && { isAttachment }), ...first });
   }
   return [...places.values()];
 }
