@@ -4,7 +4,6 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import type { ServiceEvent } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
-import { withVersion } from "@destiny/core/service/interface/version-tag";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";

@@ -290,7 +290,7 @@ describe("upgrades", () => {
   test.each([0, undefined])("revertTo after %s steps keeps all entries", async (steps) => {
     const v2 = after(indexed, { users: SHOP.users.withSums("age") });
     const tested = start(indexed)
-      .upgrade(v2, { steps })
+      .upgrade(v2, { steps, prepare: false })
       .upgrade(revertTo(indexed, { version: 3, previous: v2 }));
     await run(tested, ({ users }) => users.set("u3", { mail: "a", age: "any" }));
     expect([...tested.state.users.index("byMail").keys()]).toEqual(["u0", "u2", "u3", "u1"]);

@@ -54,9 +54,9 @@ test("scheduled commands run once, in order, at their time and for their caller"
   expect(tested.advance(91).map(({ at }) => at)).toEqual([1010, 1015, 1050]);
   expect(tested.advance(1000)).toEqual([]);
   expect(tested.events.map(({ data }) => data)).toEqual([
-    { label: "twice", at: 1010, by: "alice" },
-    { label: "again", at: 1015, by: "alice" },
-    { label: "late", at: 1050, by: "alice" },
+    { label: "twice", at: 1010, by: testId("alice") },
+    { label: "again", at: 1015, by: testId("alice") },
+    { label: "late", at: 1050, by: testId("alice") },
   ]);
   expect(await tested.client("bob").rings()).toEqual([3, "bob", 2100]);
 });
@@ -85,7 +85,7 @@ test("a failed command leaves no state, event or scheduled command, and gives a 
     { command: "ring", at: 1001, error: { message: "the bell is broken" } },
   ]);
   expect(tested.events).toEqual([]);
-  expect(await tested.client("alice").rings()).toEqual([0, "alice", 1001]);
+  expect(await tested.client("alice").rings()).toEqual([0, testId("alice"), 1001]);
 });
 
 test.each<[string, (context: Context) => unknown]>([

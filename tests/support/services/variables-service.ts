@@ -6,10 +6,9 @@ let counter = 0;
 let began: number | undefined;
 const squares = new Map<number, number>();
 
-function define(name: string, rules?: "0.7") {
+function define() {
   return defineService({
-    ...(rules && { rules }),
-    name,
+    name: "current",
     collections: { items: collection<{ value: number }>().withIndexes({ byValue: ({ value }) => value }) },
     initial: ({ items }) => items.set("first", { value: 0 }),
     commands: {
@@ -37,9 +36,8 @@ function define(name: string, rules?: "0.7") {
   });
 }
 
-export const current = define("current", "0.7");
-export const released = define("released");
-export const defineLater = () => define("current", "0.7");
+export const current = define();
+export const defineLater = () => define();
 
 export const plain = defineService({
   name: "plain",
@@ -69,14 +67,4 @@ export const custom = defineService({
   snapshot: (state) => Uint8Array.from(state),
   restore: (bytes) => new Set(bytes),
   commands: { add: (state, value: number) => state.add(value).size },
-});
-
-const table = { tax: 0 };
-export const rates = defineService({
-  name: "rates",
-  initial() {
-    table.tax = 19;
-    return {};
-  },
-  commands: { tax: () => table.tax + seen.calls, mode: () => process.env["NODE_ENV"] ?? null },
 });

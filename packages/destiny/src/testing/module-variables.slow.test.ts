@@ -17,7 +17,6 @@ import {
   defineLater,
   plain,
   plainNext,
-  rates,
   seen,
 } from "../../../../tests/support/services/variables-service.ts";
 import { testService } from "../testing.ts";
@@ -110,10 +109,6 @@ test("a service shares the test's variables if the test defines it, or on reques
   expect(() => testService(defineLater(), { realm: true })).toThrow(
     "not defined at the top level of a module",
   );
-});
-
-test("a table that initial fills is no dependence", async () => {
-  expect(await testService(rates, { realm: true }).client("alice").tax()).toBe(19);
 });
 
 test("a plain state is checked after an upgrade, and a custom state has the test's classes", async () => {

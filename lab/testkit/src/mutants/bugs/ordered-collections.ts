@@ -11,7 +11,7 @@ const testedBy = (name: string) => ({
   test: ["lab/testkit/src/collections/ordered-storage.slow.test.ts", name] as const,
 });
 
-/** Bugs of the ordered tree, of the collections in it, and of their move. */
+/** Bugs of the ordered tree and of the collections in it. */
 export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
   "ordered-join-takes-right-bound": {
     title: "gives two joined pages the bound of the second",
@@ -40,32 +40,19 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
     file: `${COLLECTIONS}/unique-indexes.ts`,
     find: "check(0);",
   },
-  "ordered-first-unmoved-key": {
-    title: "looks for the first key that has not moved in the ordered tree",
-    ...testedBy("entries keep their owner"),
-    file: `${COLLECTIONS}/key-set.ts`,
-    find: "key >= hashedFrom",
-    replace: "key > hashedFrom",
-  },
-  "ordered-moved-row-without-amounts": {
-    title: "moves the row of an entry that has amounts without them",
-    ...testedBy("sums that come with the move"),
-    file: `${COLLECTIONS}/move-step.ts`,
-    find: 'entry?.amounts ?? ""',
-    replace: '""',
-  },
-  "ordered-move-unobserved": {
-    title: "does not run a live query again when the keys that it has read move",
-    ...testedBy("live queries"),
-    file: `${COLLECTIONS}/key-set.ts`,
-    find: "this.#changes.observer?.read(CATALOG_NAME)",
+  "hashed-collection-looks-empty": {
+    title: "takes a collection that is still hashed for an empty one",
+    source,
+    test: [`${COLLECTIONS}/hashed-remains.test.ts`, "is found, and refused"],
+    file: `${COLLECTIONS}/catalog.ts`,
+    find: "refuseHashed(this.#changes, layout);",
   },
   "ordered-writes-unsorted": {
     title: "lets the order of a command's writes shape the tree",
     ...testedBy("an edit that reorders"),
     file: `${COLLECTIONS}/collection-changes.ts`,
-    find: "ordered.sort()",
-    replace: "ordered",
+    find: "[...changes.keys()].sort()",
+    replace: "changes.keys()",
   },
   "ordered-writes-not-undone": {
     title: "keeps the ordered tree's writes out of the quota's journal",

@@ -119,7 +119,6 @@ test.each(FORMS)(
     expect(
       start(
         form((data: Free) => Object.keys(data).join()),
-        3,
         { b: 1, a: 1 },
       ).ask(read),
     ).toBe("a,b");
@@ -186,12 +185,15 @@ test("emit and schedule pass plain data on", () => {
 test.each<[string, (context: Free) => unknown]>([
   ['emit: the service declares no event "bit", only bid, twice', ({ emit }) => emit("bit", 1)],
   ["emit: the first argument must be the type", ({ emit }) => emit({ type: "bid" })],
-  ["emit bid: an instance of a class is not plain data", ({ emit }) => emit("bid", { at: new Map() })],
+  [
+    "emit bid: data.at: an instance of a class is not plain data",
+    ({ emit }) => emit("bid", { at: new Map() }),
+  ],
   ["emit twice: no number", ({ emit }) => emit("twice", "1")],
   ['schedule: the service has no command "ask"', ({ schedule }) => schedule(1, "ask")],
   ["schedule: the second argument must be the name", ({ schedule }) => schedule(1, () => 1)],
   ["schedule double: no number", ({ schedule }) => schedule(1, "double", "1")],
-  ["schedule run: undefined is not plain data", ({ schedule }) => schedule(1, "run", { a: undefined })],
+  ["schedule run: argument[0]: undefined", ({ schedule }) => schedule(1, "run", [undefined] as never)],
   [
     "the time must be milliseconds since 1970, such as context.now + 1000, not NaN",
     ({ schedule }) => schedule(Number.NaN, "run"),

@@ -46,11 +46,6 @@ export function arkInputOf(schema: StandardSchema): { json: unknown; isUnknown()
   return Object(schema).rawIn ?? Object(schema).in;
 }
 
-/** Whether a schema is of ArkType 3 or later. */
-export function isArkType3(schema: StandardSchema): boolean {
-  return schema["~standard"].vendor === "arktype" && Object(schema).rawIn === undefined;
-}
-
 function arkFormOf(branch: unknown): string {
   const { domain, proto, unit } = Object(branch);
   if (unit !== undefined) return JSON.stringify(unit);
