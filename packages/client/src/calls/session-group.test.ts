@@ -1,6 +1,5 @@
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
-import { LIMITS } from "@destiny/core/wire/limits";
 import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, onTestFinished, test } from "vitest";
@@ -10,8 +9,11 @@ import { openClient } from "./open-client.ts";
 import { spreadWhenAdvised } from "./session-group.ts";
 
 const scripted = new ScriptedCluster(3);
-/** A call that may have a large result is a request of its own. */
-const ALONE = { deadlineMillis: 60_000, resultBytesMax: LIMITS.largeBytesMax };
+/** A call for a receipt is a request of its own. */
+const alone = () => ({
+  deadlineMillis: 20_000,
+  receipt: { isWanted: true, isSent: false, refusal: undefined },
+});
 const PATIENT = { timeout: 20_000 };
 
 async function begin() {
@@ -36,7 +38,7 @@ async function begin() {
   spreadWhenAdvised(client);
   const submitSix = async (): Promise<number[]> => {
     counts.fill(0);
-    await Promise.all(Array.from({ length: 6 }, () => client.calls.execute(Uint8Array.of(1), ALONE)));
+    await Promise.all(Array.from({ length: 6 }, () => client.calls.execute(Uint8Array.of(1), alone())));
     return counts;
   };
   return { fakes, client, identities, submitSix };
