@@ -5,7 +5,7 @@ import { pathToFileURL } from "node:url";
 import { decodeHandover, encodeHandover } from "@destiny/core/wire/members/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { readHandovers, saveHandover } from "@destiny/node/configuration/chain-files";
-import type { AuditReport } from "@destiny/operator/history/audit";
+import type { AuditReport } from "@destiny/operator/history/audit-report";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { AuditReport } from "@destiny/operator/history/audit";
+import type { AuditReport } from "@destiny/operator/history/audit-report";
 import { expect } from "vitest";
 import { destiny } from "../command.ts";
 

@@ -51,7 +51,8 @@ import { recordsIn } from "../mirror/history-feed.ts";
 import { MirrorReplay } from "../mirror/mirror-replay.ts";
 import { SavedState } from "../mirror/saved-state.ts";
 import type { Update } from "../mirror/update.ts";
-import { type AuditReport, auditHistory } from "./audit.ts";
+import { auditHistory } from "./audit.ts";
+import type { AuditReport } from "./audit-report.ts";
 import { EpochKeys } from "./epoch-keys.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
 import { FollowedEpochs } from "./followed-epochs.ts";
@@ -448,7 +449,7 @@ test("a mirror writes the slot that raises the level, saves the handover's state
   const records = [1, 2, 3].flatMap((slot) => recordsIn(Buffer.from(present(slots[slot], "a slot")), slot));
   const written: number[] = [];
   const saved = new SavedState(dir, () => true);
-  const keys = new EpochKeys(epochs);
+  await using keys = new EpochKeys(epochs);
   const view = () => ({ form: "collections", collections: new Map() });
   const replay = new MirrorReplay({
     epochs,
@@ -465,7 +466,7 @@ test("a mirror writes the slot that raises the level, saves the handover's state
     } as never,
   });
   expect(await replay.run(5, Number.POSITIVE_INFINITY)).toBe("done");
-  await Promise.all([keys.close(), saved.close()]);
+  await saved.close();
   expect(written).toEqual([0, 3]);
   const reopened = new SavedState(dir, () => true);
   expect(reopened.checkpoint).toMatchObject({ epoch: 1, slot: 3, opensEpoch: true });

@@ -25,7 +25,8 @@ export interface AuditPagesOptions {
   readonly dir: string;
   readonly epochs: HistoryEpochs;
   readonly keys: EpochKeys;
-  readonly replay: EpochReplay;
+  /** Null to verify only the certificates. `holdsThrough` then says how far they reach. */
+  readonly replay: EpochReplay | null;
   /** The last slot that the replay's initial state includes. */
   readonly after: SequenceNumber;
   readonly signal?: AbortSignal | undefined;
@@ -37,7 +38,7 @@ export async function auditPages(
   options: AuditPagesOptions,
 ): Promise<AuditProgress & { readonly finding: Finding | null }> {
   const { dir, epochs, after, signal, onProgress } = options;
-  const { replay } = options.replay;
+  const replay = options.replay?.replay;
   let holdsThrough = 0;
   let certificates = 0;
   /**
@@ -46,7 +47,7 @@ export async function auditPages(
    */
   let handoverFinding: Finding | null = null;
   const progress = (): AuditProgress => {
-    const { commands, checkpoints } = replay;
+    const { commands = 0, checkpoints = { last: 0, count: 0 } } = replay ?? {};
     const state = { stateThrough: checkpoints.last, checkpoints: checkpoints.count };
     return { holdsThrough, ...state, commands, certificates };
   };
@@ -58,7 +59,7 @@ export async function auditPages(
       certificates += 1;
       onProgress?.(progress());
       // What follows is for a later version to judge, also the later handovers.
-      if (options.replay.hasReachedLaterLevel) return { ...progress(), finding: null };
+      if (options.replay?.hasReachedLaterLevel) return { ...progress(), finding: null };
       await setImmediate(); // Lets a signal arrive.
       signal?.throwIfAborted();
     }
@@ -68,20 +69,22 @@ export async function auditPages(
     const { finding } = error;
     if (finding.kind === "result" || finding.kind === "handover")
       holdsThrough = (finding.slot ?? holdsThrough + 1) - 1;
-    if (finding.kind === "state") holdsThrough = replay.checkpoints.last;
+    if (finding.kind === "state") holdsThrough = progress().stateThrough;
     return { ...progress(), finding: chooseFinding(finding, handoverFinding) };
   }
 }
 
 /** Returns the last slot that the page completes and this version can execute. */
 async function executePage(page: ReadPage, options: AuditPagesOptions): Promise<SequenceNumber> {
-  const last = options.epochs.lastExecutable;
+  const { epochs, keys, replay } = options;
+  if (replay === null) return Math.max(0, page.to.slot - 1);
+  const last = epochs.lastExecutable;
   const isLater = ({ body }: StoredRecord): boolean =>
     (unlessMalformed(() => slotOfRecord(body)) ?? 0) > last;
   const records = page.records.filter((record) => !isLater(record));
   const places = records.map(({ file, offset, length }) => ({ file, offset, length }));
   const through = Math.min(page.to.slot - 1, last);
-  await executeRecords(options, records.map(decodeStoredRecord), through, places);
+  await executeRecords({ epochs, keys, replay }, records.map(decodeStoredRecord), through, places);
   return Math.max(0, through);
 }
 

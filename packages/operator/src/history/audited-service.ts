@@ -1,5 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { refuseOlderData, rulesOfProgram, versionIn } from "@destiny/node/genesis/older-data";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { requestStack } from "@destiny/runtime/execution/stack-check";
 import { isInstance, isSameService } from "@destiny/runtime/program/program";
@@ -35,7 +36,12 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
   let next: Genesis | undefined;
   return {
     async prepare(...epochs) {
+      for (const epoch of epochs) refuseOlderData(undefined, { epoch });
       await programs.load(epochs);
+      for (const epoch of epochs) {
+        const program = programs.find(epoch);
+        refuseOlderData(undefined, { epoch, version: program && versionIn(epoch, rulesOfProgram(program)) });
+      }
       if (options.showsEntries) programs.refuseOtherCode(epochs, options.log);
     },
     async prepareChange({ description }) {

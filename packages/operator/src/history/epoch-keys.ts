@@ -46,7 +46,7 @@ export class EpochKeys {
     return verifier.verifyClients(checks);
   }
 
-  async close(): Promise<void> {
+  async [Symbol.asyncDispose](): Promise<void> {
     await this.#backend.close();
   }
 

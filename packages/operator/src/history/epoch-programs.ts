@@ -1,4 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { present } from "@destiny/core/kernel/invariant";
+import { errorText } from "@destiny/core/kernel/thrown";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { interceptReplicaProgram } from "@destiny/node/process/replica-program";
 import { hardenWhenShared, prepareForProgram } from "@destiny/runtime/execution/guard-process";
@@ -20,6 +22,7 @@ import { keptNameOf, keptNamesOf } from "@destiny/runtime/upgrades/approval/kept
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
 import { CarriedCode, type CodePlaces, type FoundVersion } from "../export/carried-code.ts";
 import { MissingCodeError } from "./finding.ts";
+import { isBridged, UnloadableCodeError } from "./needs-bridge.ts";
 
 type Modules = readonly ProgramModule[];
 
@@ -59,12 +62,11 @@ export class EpochPrograms {
 
   /** Loads the allowed code of consecutive epochs. Throws {@link ConfigurationError} if consent is missing. */
   async load(epochs: readonly Genesis[]): Promise<void> {
-    const [first] = epochs;
-    const { program: file } = this.#choice;
-    if (file !== undefined && first !== undefined) this.#given ??= await loadFile(file, first);
-    // Later versions go first, because they may contain earlier ones.
-    for (const [name, epoch] of [...keptNamesOf(epochs)].reverse())
-      if (!(this.#own.has(name) || this.#unallowed.has(name))) await this.#loadOwn(name, epoch);
+    try {
+      await this.#loadAll(epochs);
+    } catch (error) {
+      throw epochs.some(isBridged) ? new UnloadableCodeError(errorText(error), { cause: error }) : error;
+    }
     if ([...this.#unallowed.values()].some(({ epoch }) => this.find(epoch) === undefined))
       throw new ConfigurationError(this.#consentText());
   }
@@ -133,15 +135,31 @@ export class EpochPrograms {
     return `${describeEpoch(epoch)}${digest}, and other code has run in its place; ${this.#adviceFor(epoch)}`;
   }
 
+  async #loadAll(epochs: readonly Genesis[]): Promise<void> {
+    const { program: file } = this.#choice;
+    // The named program may be meant for the bridge's epochs alone, and this version may be unable to load it.
+    const needsGiven = (epoch: Genesis): boolean =>
+      !(this.#own.has(keptNameOf(epoch)) || this.#isAllowed(this.#carried.of(epoch), epoch));
+    if (file !== undefined && this.#given === undefined && epochs.some(needsGiven))
+      this.#given = await loadFile(file, present(epochs[0], "an epoch"));
+    // Later versions go first, because they may contain earlier ones.
+    for (const [name, epoch] of [...keptNamesOf(epochs)].reverse())
+      if (!(this.#own.has(name) || this.#unallowed.has(name))) await this.#loadOwn(name, epoch);
+  }
+
+  #isAllowed(file: FoundVersion | undefined, { programDigest }: Genesis): boolean {
+    if (file === undefined) return false;
+    const words = programDigest === undefined ? [file.digest] : [file.digest, programDigest, "approved"];
+    return this.#choice.allowCode?.some((word) => words.includes(word)) === true;
+  }
+
   async #loadOwn(name: string, epoch: Genesis): Promise<void> {
     const file = this.#carried.of(epoch);
-    const { programDigest } = epoch;
-    const words = programDigest === undefined ? [file?.digest] : [file?.digest, programDigest, "approved"];
-    if (file !== undefined && this.#choice.allowCode?.some((word) => words.includes(word)))
-      this.#allowed.push(...programsIn(file.modules));
-    const digest = programDigest ?? file?.digest;
+    if (file !== undefined && this.#isAllowed(file, epoch)) this.#allowed.push(...programsIn(file.modules));
+    const digest = epoch.programDigest ?? file?.digest;
     if (digest === undefined) return;
-    const contained = this.#isNewestOfGiven(epoch) ? [] : this.#givenPrograms().slice(1);
+    const contained =
+      this.#given === undefined || this.#isNewestOfGiven(epoch) ? [] : this.#givenPrograms().slice(1);
     const modules = findByDigest([...this.#allowed, ...contained], digest);
     if (modules !== undefined) this.#own.set(name, await loadModules(modules, epoch));
     else if (file !== undefined) this.#unallowed.set(name, { ...file, epoch });

@@ -21,7 +21,7 @@ import { CallEffects, type ReplayedEpoch, type ReplayObserver, type SavedStart }
 /** The service of each epoch, and the conversion of its data. */
 export interface AuditedServices extends Pick<ServiceVersions, "open" | "convert"> {
   readonly current?: ServiceVersions["current"];
-  /** Loads the code of consecutive epochs. Throws `ConfigurationError` if some is missing or not allowed. */
+  /** Loads the code of consecutive epochs. Throws `ConfigurationError` if some is missing, is not allowed or needs the bridge. */
   prepare?(...epochs: readonly Genesis[]): Promise<void>;
   /** As `prepare`, for a pending change. Returns false if its code is not at hand. */
   prepareChange?(change: Change): Promise<boolean>;

@@ -18,6 +18,10 @@ export class ScratchNodes extends ReplayNodes {
     rmSync(this.#disk.folder, { recursive: true, force: true });
   }
 
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
   protected readWritten(id: number): Uint8Array | undefined {
     return this.#disk?.database.getBinary(id);
   }

@@ -12,6 +12,7 @@ import { loadExportedStart } from "../history/exported-start.ts";
 import { FindingError, MissingCodeError } from "../history/finding.ts";
 import type { LagMetrics } from "../history/lag-metrics.ts";
 import { describeLater } from "../history/later-level.ts";
+import { refuseOlderState } from "../history/needs-bridge.ts";
 import { HistoryGoneError } from "../history/page-fetcher.ts";
 import type { SavedStart } from "../history/replay-observer.ts";
 import { type FeedOptions, HistoryFeed } from "./history-feed.ts";
@@ -47,6 +48,7 @@ interface Run extends MirrorOptions, Awaited<ReturnType<HistoryFeed["beginning"]
 /**
  * Keeps a database equal to a cluster's collections until the signal aborts or, with `once`, until it has the
  * cluster's present slot. Ends before an epoch of a later feature level. Returns the slot that the database shows.
+ * Throws `OlderDataError` if the next slots need the bridge.
  */
 export async function mirrorCluster(options: MirrorOptions): Promise<SequenceNumber> {
   const cluster = toHex(options.cluster.cluster);
@@ -96,13 +98,14 @@ async function replayFrom(from: string | undefined, run: Run): Promise<"done" | 
   const { dir, epochs, feed, log } = run;
   const known = await feed.lastSlot();
   const exported = from === undefined ? 0 : await slotOf(from, run);
+  await using keys = new EpochKeys(epochs, log);
   const nodes = new SavedState(dir, ({ slot }) => slot >= exported);
-  const keys = new EpochKeys(epochs, log);
   try {
     const start = await startOf(nodes, from, run);
     const { epoch: first = 0, slot: after = 0 } = start ?? {};
     if (after >= epochs.lastExecutable) return "done";
     if (start === null) await feed.checkFirstSlot(known);
+    else refuseOlderState(epochs.at(first), nodes, start.rootId);
     const services = loadAuditedServices({
       ...run.code,
       showsEntries: true,
@@ -120,7 +123,7 @@ async function replayFrom(from: string | undefined, run: Run): Promise<"done" | 
     if (error instanceof HistoryGoneError) return "gone";
     throw await explained(error, run);
   } finally {
-    await Promise.all([keys.close(), nodes.close()]);
+    await nodes.close();
   }
 }
 

@@ -41,6 +41,8 @@ export class CallList implements ReplayObserver {
   #time = 0;
   /** The slot of the last equal checkpoint. Only a checkpoint compares entries, and what scheduled commands did. */
   #checked = 0;
+  /** The names that the bridge's part of the history lacks. */
+  #unknownBefore: readonly UnknownName[] | undefined;
 
   constructor(filter: CallFilter, show: (call: ListedCall) => Promise<void>) {
     this.#show = show;
@@ -50,13 +52,36 @@ export class CallList implements ReplayObserver {
   }
 
   get summary(): CallSummary {
-    const unknown = this.#names.unknown.concat(this.#entry?.unknown ?? []);
-    return { unknown, conversions: this.#conversions, time: this.#time };
+    return { unknown: this.#unknown, conversions: this.#conversions, time: this.#time };
+  }
+
+  get #unknown(): readonly UnknownName[] {
+    const before = this.#unknownBefore;
+    const own = this.#names.unknown.concat(this.#entry?.unknown ?? []);
+    if (before === undefined) return own;
+    if (this.#epoch === undefined) return before;
+    return own.filter(({ filter, name }) =>
+      before.some((each) => each.filter === filter && each.name === name),
+    );
   }
 
   /** Whether a later agreed time may yet show that the held calls, which have none, ran before the period. */
   get #isBeforePeriod(): boolean {
     return this.#time + this.#toleranceMillis < (this.#filter.since ?? 0);
+  }
+
+  /** Takes a call that the bridge has verified and listed with the same filter. */
+  async addBridged(call: ListedCall): Promise<void> {
+    this.#held.add(call);
+    // A later agreed time may yet show that a call without one ran before the period.
+    if (call.time !== undefined || this.#filter.since === undefined) await this.showThrough(call.slot);
+  }
+
+  /** To be called after the bridge's last call, and before the first epoch. */
+  continueAfter({ unknown, conversions, time }: CallSummary): void {
+    this.#unknownBefore = unknown;
+    this.#conversions.push(...conversions);
+    this.#time = time;
   }
 
   onEpoch(epoch: ReplayedEpoch): void {

@@ -1,4 +1,9 @@
-import { type AuditReport, auditHistory } from "@destiny/operator/history/audit";
+import { existsSync, mkdtempDisposableSync, readFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { auditHistory } from "@destiny/operator/history/audit";
+import type { AuditReport, BridgeReport } from "@destiny/operator/history/audit-report";
 import { type CodeChoice, loadAuditedServices } from "@destiny/operator/history/audited-service";
 import { type CallFilter, CallList, type CallSummary } from "@destiny/operator/reading/call-list";
 import { replaceFile } from "@destiny/system/files/replace-file";
@@ -11,10 +16,11 @@ import { interruption } from "../../output/interruption.ts";
 import { counted, note } from "../../output/print.ts";
 import { Progress } from "../../output/progress.ts";
 import { printable } from "../../output/user-text.ts";
+import { BridgedCommand } from "../../reading/bridged-command.ts";
 import { callColumns } from "../../reading/call-columns.ts";
 import { type RowFormat, RowWriter, withFormatOptions } from "../../reading/row-writer.ts";
 import { timeArgument } from "../../reading/time-argument.ts";
-import { checkStateWritten, describeContinuation, describeFinding, stateOption } from "./audit.ts";
+import { checkComplete, describeContinuation, describeFinding, olderPartOf, stateOption } from "./audit.ts";
 
 const EXAMPLES = `
 Examples:
@@ -26,7 +32,8 @@ Examples:
 Audits the history offline, and lists its commands, scheduled commands and operations on users as far as it holds.
 A call passes all given filters; repeat a filter on names to allow several. A call that did not need the agreed time may have
 none: it shows the last time before it, and is listed for every period in which it may have run. Exit status 1 for a
-finding, 2 for a filter that names nothing known. The list ends before an epoch that needs a newer Destiny.`;
+finding, 2 for a filter that names nothing known, or if older epochs need --bridge. The list ends before an epoch that
+needs a newer Destiny.`;
 
 interface CallsOptions extends Pick<ClientOptions, "dir" | "connect">, CodeChoice, CallFilter {
   readonly from?: string;
@@ -58,12 +65,12 @@ export function callsCommand(): Command {
     .option("--from <export>", "begin with the state of this export, and list the later calls")
     .addOption(stateOption())
     .option("--report <file>", "write the audit's result as JSON, with the names that the history lacks");
-  return withClusterOptions(withCodeOptions(withFormatOptions(command)))
-    .addHelpText("after", EXAMPLES)
-    .action(calls);
+  withClusterOptions(withCodeOptions(withFormatOptions(command))).addHelpText("after", EXAMPLES);
+  const bridged = new BridgedCommand(command);
+  return command.action((folder, options) => calls(folder, options, bridged));
 }
 
-async function calls(folder: string, options: CallsOptions): Promise<void> {
+async function calls(folder: string, options: CallsOptions, bridged: BridgedCommand): Promise<void> {
   const { since, before, format, from, state } = options;
   if (since !== undefined && before !== undefined && since >= before)
     throw new UsageError("--before must be later than --since: for one day, give --before the next day");
@@ -89,6 +96,7 @@ async function calls(folder: string, options: CallsOptions): Promise<void> {
       signal,
       log: note,
       observer: list,
+      bridge: bridged.isGiven ? (path) => listByBridge(bridged, list, path) : undefined,
       services: async () => loadAuditedServices({ ...options, dir: folder, log: note, showsEntries }),
       onProgress: ({ holdsThrough }) => progress.update(`slot ${holdsThrough}, ${writer.count} calls`),
     }).finally(() => progress.clear());
@@ -100,10 +108,31 @@ async function calls(folder: string, options: CallsOptions): Promise<void> {
     if (untimed > 0 && (since ?? before) !== undefined)
       note(`${untimed} of them had no agreed time, and may have run outside the period.`);
     for (const line of describeContinuation(report)) note(line);
-    checkStateWritten(report, state);
+    checkComplete(report, state);
   } finally {
     list.close();
   }
+}
+
+async function listByBridge(
+  bridged: BridgedCommand,
+  list: CallList,
+  state: string | undefined,
+): Promise<BridgeReport> {
+  using folder = mkdtempDisposableSync(join(tmpdir(), "destiny-calls-"));
+  const path = join(folder.path, "report.json");
+  const { failure } = await bridged.run({
+    ...olderPartOf(state, "--json", `--report=${path}`),
+    without: ["--format", "--report", "--state"],
+    async read(input) {
+      for await (const line of createInterface({ input })) await list.addBridged(JSON.parse(line));
+    },
+  });
+  // The bridge also fails for a finding or an unknown name, which its report has.
+  if (!existsSync(path)) throw failure;
+  const { calls: summary, ...report } = JSON.parse(readFileSync(path, "utf8"));
+  list.continueAfter(summary);
+  return report;
 }
 
 function conclude(folder: string, report: AuditReport, summary: CallSummary, count: number): void {
@@ -112,6 +141,7 @@ function conclude(folder: string, report: AuditReport, summary: CallSummary, cou
     note(describeFinding(folder, finding));
     throw new Failure(`the list is incomplete: the history holds only up to slot ${holdsThrough}`);
   }
+  if (report.unexecuted !== null) return;
   const unknown = printable(summary.unknown.map(({ message }) => message).join("; "));
   // The epochs of a later feature level may have these names.
   if (unknown !== "" && later === null) throw new UsageError(unknown);

@@ -153,6 +153,6 @@ export async function explainRefusal(
   }
   if (error.code !== ReadRefusal.Unsupported) throw error;
   throw new Failure(
-    "this cluster records no history: a cluster needs feature level 3, to which destiny upgrade raises it",
+    "this cluster records no history, because it is too old: run destiny migrate --check on a replica's folder",
   );
 }

@@ -11,7 +11,8 @@ import { Failure, UsageError } from "../../output/failure.ts";
 import { interruption } from "../../output/interruption.ts";
 import { counted, note } from "../../output/print.ts";
 import { Progress } from "../../output/progress.ts";
-import { printable } from "../../output/user-text.ts";
+import { printable, write } from "../../output/user-text.ts";
+import { BridgedCommand } from "../../reading/bridged-command.ts";
 import { type ColumnChoice, EntryColumns } from "../../reading/entry-columns.ts";
 import { type RowFormat, RowWriter, withFormatOptions } from "../../reading/row-writer.ts";
 
@@ -48,9 +49,24 @@ export function rowsCommand(): Command {
     .option("--columns <names>", "only these columns, with commas", names)
     .option("--sealing-key <file>", "show the content of each sealed value that this file opens")
     .option("--uncertified", "accept an export for which only one surviving replica vouches");
-  return withClusterOptions(withCodeOptions(withFormatOptions(command)))
-    .addHelpText("after", EXAMPLES)
-    .action(rows);
+  withClusterOptions(withCodeOptions(withFormatOptions(command))).addHelpText("after", EXAMPLES);
+  const bridged = new BridgedCommand(command);
+  return command.action((file, path, options) =>
+    rows(file, path, options).catch((error) => {
+      bridged.check(error, file);
+      return rowsByBridge(bridged);
+    }),
+  );
+}
+
+async function rowsByBridge(bridged: BridgedCommand): Promise<void> {
+  const { failure } = await bridged.run({
+    onNote: note,
+    async read(output) {
+      for await (const chunk of output) await write(chunk);
+    },
+  });
+  if (failure !== null) throw failure;
 }
 
 async function rows(file: string, path: string[], options: RowsOptions): Promise<void> {

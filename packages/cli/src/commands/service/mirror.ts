@@ -1,8 +1,10 @@
+import { text } from "node:stream/consumers";
 import { FileKeyring } from "@destiny/node/configuration/file-keyring";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { restartWithRuntimeOptions } from "@destiny/node/process/launch";
 import { IncompleteExportError } from "@destiny/operator/export/export-file";
 import type { CodeChoice } from "@destiny/operator/history/audited-service";
+import { isForBridge } from "@destiny/operator/history/needs-bridge";
 import { type MirrorOptions, mirrorCluster } from "@destiny/operator/mirror/mirror-cluster";
 import { mirrorExport } from "@destiny/operator/mirror/mirror-export";
 import { targetOf } from "@destiny/operator/mirror/target";
@@ -17,6 +19,7 @@ import { interruption } from "../../output/interruption.ts";
 import { printJson, printLine } from "../../output/print.ts";
 import { Progress } from "../../output/progress.ts";
 import { printable } from "../../output/user-text.ts";
+import { BridgedCommand } from "../../reading/bridged-command.ts";
 import { serveLag } from "../../reading/serve-lag.ts";
 import { exportCluster } from "../back-up/export.ts";
 import { explainRefusal } from "../inspect/follow.ts";
@@ -30,7 +33,12 @@ Examples:
 Executes the certified history with the service's code, and writes a table for each collection, and destiny_events.
 The database always shows the state after one slot, which the table destiny_mirror names. The same command continues
 after a stop or a kill. Give PostgreSQL's password in PGPASSWORD or ~/.pgpass, where other users cannot see it.
-The mirror ends before an epoch whose feature level needs a newer Destiny. That version continues it.`;
+Epochs that this version no longer executes go to --bridge. The mirror ends before an epoch whose feature level needs
+a newer Destiny, and that version continues it.`;
+
+const SKIP_ADVICE = "give --from a new export, which leaves out the calls and events before it";
+/** The bridge says this when it ends before a later epoch, and when it would need an export of such an epoch. */
+const NEEDS_NEWER = "which needs a newer Destiny";
 
 const FLAGS_FOR_CLUSTERS = ["key", "state", "from", "metrics"] as const;
 
@@ -60,7 +68,7 @@ export function mirrorCommand(): Command {
         .env("DESTINY_MIRROR_TO")
         .default("mirror.db"),
     );
-  return withCodeOptions(withClusterOptions(command))
+  withCodeOptions(withClusterOptions(command))
     .option("--key <file>", "key of an auditor or an administrator (default: client.key beside client.json)")
     .option(
       "--state <folder>",
@@ -78,11 +86,12 @@ export function mirrorCommand(): Command {
     .option("--once", "stop at the slot that the cluster has executed now")
     .addOption(deadlineOption("with --once, give up after this long without an answer"))
     .addOption(jsonOption())
-    .addHelpText("after", EXAMPLES)
-    .action(mirror);
+    .addHelpText("after", EXAMPLES);
+  const bridged = new BridgedCommand(command);
+  return command.action((file, flags) => mirror(file, flags, bridged));
 }
 
-async function mirror(file: string | undefined, flags: Flags): Promise<void> {
+async function mirror(file: string | undefined, flags: Flags, bridged: BridgedCommand): Promise<void> {
   // A mirror executes as much as a replica does.
   if (file === undefined && flags.once !== true) restartWithRuntimeOptions();
   const target = targetOf(flags.to);
@@ -99,11 +108,51 @@ async function mirror(file: string | undefined, flags: Flags): Promise<void> {
     sealingKeys: flags.sealingKey ? await FileKeyring.open(flags.sealingKey, log) : undefined,
     onWritten: (slot) => progress.update(describe(slot)),
   };
-  const run = file === undefined ? fromCluster(flags, options) : fromExport(file, flags, options);
+  const run =
+    file === undefined
+      ? fromClusterOfAnyLevel(flags, options, bridged)
+      : fromExport(file, flags, options).catch((error) => {
+          bridged.check(error, file);
+          return mirrorByBridge(bridged, log);
+        });
   const slot = await run.finally(() => progress.clear());
   if (flags.json) printJson({ database: target.label, slot });
   else printLine(describe(slot));
   if (flags.once) signal.throwIfAborted();
+}
+
+/** The bridge continues the mirror's own state as far as it can, so no slot is left out. */
+async function fromClusterOfAnyLevel(
+  flags: Flags,
+  options: CommonOptions,
+  bridged: BridgedCommand,
+): Promise<number> {
+  try {
+    return await fromCluster(flags, options);
+  } catch (error) {
+    bridged.check(error, "the history that this mirror must execute next", SKIP_ADVICE);
+  }
+  options.log("the bridge executes the older epochs");
+  const slot = await mirrorByBridge(bridged, options.log);
+  if (options.signal.aborted) return slot;
+  return fromCluster(flags, options).catch((error) => {
+    // With --once, the bridge has also ended if the cluster itself still needs it.
+    if (flags.once && isForBridge(error)) return slot;
+    throw error;
+  });
+}
+
+async function mirrorByBridge(bridged: BridgedCommand, log: CommonOptions["log"]): Promise<number> {
+  const { output, failure } = await bridged.run({
+    more: ["--json"],
+    read: text,
+    onNote(line) {
+      if (!line.includes(NEEDS_NEWER)) log(line);
+    },
+  });
+  if (failure === null) return JSON.parse(output).slot;
+  if (!failure.message.includes(NEEDS_NEWER)) throw failure;
+  throw new UsageError(`the replicas no longer have the older slots that this mirror lacks: ${SKIP_ADVICE}`);
 }
 
 function fromExport(file: string, flags: Flags, options: CommonOptions): Promise<number> {
