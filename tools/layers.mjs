@@ -94,7 +94,7 @@ export const replicaSubfolders = {
   ],
   execution: ["invocation", "time"],
   intake: ["gate"],
-  checkpoints: ["transfer", "forms", "released"],
+  checkpoints: ["transfer", "forms"],
   reads: ["unanimous", "live"],
 };
 

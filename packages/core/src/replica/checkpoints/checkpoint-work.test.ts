@@ -26,7 +26,7 @@ test.each([
   [100_000, 40],
 ])("in a state of %i MiB, a checkpoint is due after %i commands", (mebibytes, commands) => {
   const work = new CheckpointWork(5_120);
-  work.noteState({ isOpen: true, serviceBytes: mebibytes * 1_048_576 });
+  work.noteState(mebibytes * 1_048_576);
 
   work.add(0, commands - 1, 0, 1);
   expect(work.isCheckpointDue).toBe(false);

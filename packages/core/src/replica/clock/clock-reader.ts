@@ -71,8 +71,8 @@ export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
   readonly time: AgreedTime;
   readonly rounds: Rounds;
   readonly unfinished: { readonly isPending: boolean };
-  readonly attachments?: AttachmentTable | undefined;
-  readonly quota?: StateQuota | undefined;
+  readonly attachments: AttachmentTable;
+  readonly quota: StateQuota;
   readonly epoch: { readonly number: number };
   /** Whether this replica is catching up with its peers. It then submits no readings. */
   readonly isBehind: () => boolean;
@@ -143,7 +143,7 @@ export class ClockReader {
     this.#time = options.time;
     this.witness = new ClockWitness(options, () => this.#readForBatch());
     const host = options.hostKeys?.[options.self];
-    this.#disk = options.quota && host !== undefined ? new DiskReporter(options.quota, host) : undefined;
+    this.#disk = host !== undefined ? new DiskReporter(options.quota, host) : undefined;
     // A new epoch may begin with background work, which should not wait for the first status period.
     if (options.rounds.hasPacedTasks) this.#seenChanges = -1;
     this.#clock = options.clock === undefined ? null : new LocalClock(options.clock, options.monotonicClock);
@@ -309,8 +309,8 @@ export class ClockReader {
   #stillOverdue(): readonly Digest[] {
     const { attachments } = this.#options;
     this.#overdue = this.#overdue.filter((id) => {
-      const record = attachments?.get(id);
-      return record !== undefined && attachments?.awaitsReport(record);
+      const record = attachments.get(id);
+      return record !== undefined && attachments.awaitsReport(record);
     });
     return this.#overdue;
   }

@@ -52,9 +52,9 @@ export class DiskReporter {
   #correction(executed: number, roomBytes: number): number | null {
     if (executed === AMPLE && roomBytes >= REPORTED_ROOM_MAX) return null;
     if (roomBytes >= 2 * REPORTED_ROOM_MAX) return AMPLE;
-    const { storedBytes, unsavedBytes, account } = this.#quota.sizes;
+    const { unsavedBytes, account } = this.#quota.sizes;
     const room = Math.floor((roomBytes - unsavedBytes) / DISK_BYTES_PER_BYTE);
-    const capacity = Math.max(0, (account?.occupiedBytes ?? storedBytes) + room);
+    const capacity = Math.max(0, account.occupiedBytes + room);
     const tolerance = Math.max(TOLERANCE.bytesMin, Math.abs(room) / TOLERANCE.share);
     return Math.abs(capacity - executed) > tolerance ? capacity : null;
   }

@@ -21,7 +21,7 @@ import { WaitingReads } from "./waiting-reads.ts";
 export interface CertifiedReadsOptions extends PagesAheadOptions, Callers {
   readonly clientPolicy: ClientPolicy;
   readonly readCounts?: ReadCounts | undefined;
-  readonly users?: UserTable | undefined;
+  readonly users: UserTable;
   /** Takes the reads with the topics `Live` and `Push`, whose answers need no certificate. */
   readonly live?: Pick<LiveFeeds, "open" | "cancel">;
 }
@@ -89,14 +89,14 @@ export class CertifiedReads {
 
   /** `Forbidden` ends a client's stream. An ended key may be renewed, and learns the reason when it is dropped. */
   #denialOf({ client }: ClientRead): ReadRefusal {
-    return this.#options.users?.refusalOfKey(client) ? ReadRefusal.Unavailable : ReadRefusal.Forbidden;
+    return this.#options.users.refusalOfKey(client) ? ReadRefusal.Unavailable : ReadRefusal.Forbidden;
   }
 
   #allows({ client, topic, request }: ClientRead, source: ReadSource): boolean {
     const { clientPolicy, users } = this.#options;
-    const certified = users?.keys.get(client);
+    const certified = users.keys.get(client);
     if (certified)
-      return users?.refusalOfKey(client) === null && source.allows(certified.caller, request, client);
+      return users.refusalOfKey(client) === null && source.allows(certified.caller, request, client);
     const isTrusted = HISTORY_TOPICS.includes(topic) && isTrustedReader(clientPolicy, client);
     return (isTrusted || isAdmitted(clientPolicy, client)) && source.allows(client, request);
   }

@@ -102,31 +102,34 @@ test.each(["now", "id", "random"])("a query that reads context.%s is left to the
 });
 
 test.each([
-  [undefined, { verified: true, current: true, local: true }],
-  ["verified", { verified: false, current: true, local: true }],
-  ["current", { verified: false, current: false, local: true }],
-] as const)(
-  "a service with orderedReads %s answers these reads without a slot: %j",
-  (orderedReads, reads) => {
-    const query = (): Uint8Array => Uint8Array.of(1);
-    const { queries, answers, deliver } = stageOf(
-      { state: new KeyValue().state, apply: query, query, orderedReads },
-      6,
-    );
-    const operation = encodeOperation(OperationKind.Query, query());
-    const [current, local] = [false, true].map((isLocal) => {
-      queries.open({
-        caller: CALLER,
-        operation,
-        after: START,
-        isLocal,
-        reply: (answer) => void answers.push(answer),
-      });
-      return deliver()[0]?.outcome.ok === true;
+  ["no reads", undefined, { verified: true, current: true, local: true }],
+  ["verified reads", { verified: true }, { verified: false, current: true, local: true }],
+  [
+    "all linearizable reads",
+    { verified: true, includes: () => true },
+    { verified: false, current: false, local: true },
+  ],
+] as const)("a service that orders %s answers the others without a slot", (_, readsWithSlot, reads) => {
+  const query = (): Uint8Array => Uint8Array.of(1);
+  const { queries, answers, deliver } = stageOf({
+    state: new KeyValue().state,
+    apply: query,
+    query,
+    readsWithSlot,
+  });
+  const operation = encodeOperation(OperationKind.Query, query());
+  const [current, local] = [false, true].map((isLocal) => {
+    queries.open({
+      caller: CALLER,
+      operation,
+      after: START,
+      isLocal,
+      reply: (answer) => void answers.push(answer),
     });
-    expect({ verified: queries.unanimous?.voucher !== undefined, current, local }).toEqual(reads);
-  },
-);
+    return deliver()[0]?.outcome.ok === true;
+  });
+  expect({ verified: queries.unanimous?.voucher !== undefined, current, local }).toEqual(reads);
+});
 
 test("a result above the limit is refused", () => {
   const query = (): Uint8Array => new Uint8Array(LIMITS.resultBytesMax + 1);

@@ -54,7 +54,7 @@ export function openClientServer(
       noticeFor: (client) => replica.notices.of(client),
       latestOf: (client) => replica.notices.latestOf(client),
       onLeft: (client) => replica.gate.forget(client),
-      callerOf: (key) => replica.userState.users?.callerOf(key) ?? key,
+      callerOf: (key) => replica.userState.users.callerOf(key),
       onInquire: (inquiry) => driver.inquire(inquiry),
       admits: (client) => isAdmitted(clientPolicy, client) || isTrustedReader(clientPolicy, client),
       admitsAnyone: clientPolicy.type !== "list",

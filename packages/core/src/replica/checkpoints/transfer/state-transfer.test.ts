@@ -227,7 +227,7 @@ test("if no source has the state, the transfer turns to a newer one and reuses t
 });
 
 test("as long as somebody has it, and sends of it, no newer one is aimed at", () => {
-  const stage = new Stage(large, 3);
+  const stage = new Stage(large, 2);
   stage.transfer.start();
   for (const asked of stage.asked()) stage.answer(asked);
   stage.newest = new ModelState(digestOf, 16, valuesOf(3, 5));
@@ -237,7 +237,7 @@ test("as long as somebody has it, and sends of it, no newer one is aimed at", ()
     for (const each of asked.slice(0, 1)) stage.answer(each, large);
     expect(stage.transfer.progress?.seq).toBe(8);
   }
-  stage.ticks(2_000); // Silence, until both sources are paused at once.
+  stage.ticks(300); // Silence.
   expect(stage.transfer.progress?.seq).toBe(16);
 });
 

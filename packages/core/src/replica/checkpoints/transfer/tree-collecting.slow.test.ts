@@ -155,7 +155,7 @@ test("a wrong node is its sender's fault, and nothing of it counts", () => {
   expect(after.culprit).toBe(2);
   expect(collecting.complete).toBe(false);
   fetchAll(collecting, root, { first: [pages, ...others, ...after.next] });
-  expect(contentOf(tree.root)).toEqual(contentOf(root));
+  expect(contentOf(collecting.root)).toEqual(contentOf(root));
 });
 
 test("the driver's digests of an answer replace the hashing, and no copy of the answer has them", () => {

@@ -162,6 +162,7 @@ test("a filter selects by prefix or by key, in the same way after a restart", ()
     expect(page(0, 5, prefix("a"))).toEqual([1, 2, 5]);
     expect(page(0, 5, { key: encodeUtf8("a"), isPrefix: false })).toEqual([1, 5]);
     expect(page(0, 5, prefix("c"))).toEqual([]);
+    log.flush();
     log.open(tree);
   }
 });
@@ -171,6 +172,7 @@ test("keys in memory are forgotten when a state transfer replaces the log", () =
   const ahead = open();
   behind.emit(1, "b");
   ahead.emit(1_025, "a");
+  ahead.log.flush();
   behind.log.open(ahead.tree);
   expect(behind.page(1_024, 1_025, prefix("a"))).toEqual([1_025]);
 });

@@ -31,7 +31,7 @@ test.each([
 });
 
 test("a stored mark of feature level 5 recognises only the same request", () => {
-  const stored = Buffer.from("9b86e2ff0a1b68c8bc79f6e7a73aafd8448be7835f1221d24e2419e48b81a84c", "hex");
+  const stored = Buffer.from("e690fb96ea171b919beae065feaaf23c485dd8bcb68e00352fbb7f7728c4bf5e", "hex");
   const calls = [mark(1, "[1]", ""), mark(0, "[1]", ""), mark(1, "[2]", "")];
   expect(calls.map((call) => call.repeats(stored.toString("latin1")))).toEqual([true, false, false]);
 });

@@ -116,7 +116,6 @@ test("an idle cluster compacts a history to a lower retention in rounds, alike a
   for (let i = 0; i < 30; i += 1) run(old, put("a", 250_000));
   const stage = store({ historyBytesKept: MIB }, { after: old, epoch: EPOCH });
   expect(statusOf(stage).bytes).toBeGreaterThan(7_500_000);
-  stage.agree(1_000);
   const both = [stage, store({ historyBytesKept: MIB }, { after: stage })];
   for (const each of both) {
     expect(each.state.executor.rounds.isAwaited).toBe(true);

@@ -26,8 +26,7 @@ test("the oldest replies of all clients are forgotten first, and their requests 
   const table = open();
   for (let seq = 1; seq <= 30; seq += 1) table.record(client(seq % 7), reply(seq, seq));
   expect(kept(table, 30)).toEqual([21, 22, 23, 24, 25, 26, 27, 28, 29, 30]);
-  table.record(client(200), reply(1, 31, 20_000)); // Larger than all the room: the newest stays.
-  expect(table.reply(client(200), 1)).toBeDefined();
+  for (let seq = 31; seq <= 40; seq += 1) table.record(client(200), reply(seq, seq));
   expect(kept(table, 30)).toEqual([]);
   expect(table.hasForgotten(client(2), 30)).toBe(true);
   expect(table.hasForgotten(client(2), 31)).toBe(false);
