@@ -92,10 +92,12 @@ export function place(modules: readonly ProgramModule[]): () => Execute {
   const placed = placeInRealm(() => modules, VERSION as never);
   if (typeof placed !== "object") throw new Error(`the cases cannot be loaded: ${placed}`);
   return () => {
-    const empty = new Schedule(
-      { get: () => undefined, put: () => false, delete: () => false, entries: () => [] },
-      true,
-    );
+    const empty = new Schedule({
+      get: () => undefined,
+      put: () => false,
+      delete: () => false,
+      entries: () => [],
+    });
     const service = guardService(new RealmService(placed), LEVELS, () => undefined, { isInRealm: true });
     const tree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
     service.state.moveInto?.(new PartEntries(tree, Part.Map));

@@ -1,6 +1,6 @@
 // The regular expressions and URLs of services, where the realm decides what the engine may do for it.
 import assert from "node:assert/strict";
-import { StandardPattern } from "@destiny/runtime/realm/inside/patterns/standard-pattern";
+import { Pattern } from "@destiny/runtime/realm/inside/patterns/pattern";
 import { isPlainUrl } from "@destiny/runtime/realm/plain-urls";
 import { readUrlLibrary } from "@destiny/runtime/realm/url-library";
 import { textual } from "../codecs.ts";
@@ -14,7 +14,7 @@ const SOURCES = [
 
 /** Compiles and analyses a pattern. The engine accepts the pattern too, and the one that carries it. */
 function compile(source: string, flags: string): unknown {
-  const pattern = new StandardPattern(source, flags);
+  const pattern = new Pattern(source, flags);
   assert.doesNotThrow(() => [new RegExp(source, flags), new RegExp(pattern.carrier, flags)]);
   return pattern.bound.width(100);
 }

@@ -9,7 +9,7 @@ import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { digestOf as hash } from "@destiny/crypto/hash/sha256";
 import { removeDeterminismGuard } from "@destiny/runtime/determinism/guard/determinism-guard";
 import { wholeStackOf } from "@destiny/runtime/determinism/output/hidden-stacks";
-import { noteModules } from "@destiny/runtime/rule-sets/placement";
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { pino } from "pino";
 import { expect, onTestFinished, test } from "vitest";
 import type { Genesis } from "../genesis/genesis.ts";

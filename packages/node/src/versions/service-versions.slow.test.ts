@@ -307,7 +307,7 @@ test("a founding version gets a copy, which is removed once other code has run",
  */
 function scheduledBefore(fromPrevious: "unchanged" | undefined) {
   const entries = new PartEntries(new StateTree(nodes), Part.Time);
-  const schedule = new Schedule(entries, true);
+  const schedule = new Schedule(entries);
   schedule.add({ at: 1, caller: "c".repeat(32), command: encodeUtf8('["set",1]') }, 1);
   const later = defineService({
     name: "stock",

@@ -92,7 +92,7 @@ test("Date and Math.random give the agreed values, and the invocation itself run
     isScheduled: false,
     id: () => "i".repeat(32),
     emit: log,
-    schedule: log,
+    schedule: () => 1,
     check: log,
     seed: () => seed.repeat(32),
     now: () => 1000 * Math.sign(performance.now()),
@@ -132,7 +132,7 @@ test("the replica's store may use the clock while a command reads from it", () =
   const entries = new PartEntries(tree, Part.Map);
   service.state.moveInto?.(entries);
   service.apply(defined.command("write"));
-  const { ordered } = entries;
+  const ordered = entries.ordered!;
   const get = ordered.get.bind(ordered);
   const times: number[] = [];
   ordered.get = (key) => {

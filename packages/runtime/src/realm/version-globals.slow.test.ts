@@ -1,6 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { routeOf } from "@destiny/core/service/versions/routes";
 import { expect, test } from "vitest";
+import type { ProgramModule } from "../program/version-file/program-module.ts";
 import { joinPrograms } from "../program/version-file/succession.ts";
 import { RealmProgram } from "./realm-program.ts";
 
@@ -86,7 +87,7 @@ test.each([
   [["undefined", '"0.7"', '"0.7"'], "3,1"],
   [['"0.6"', '"0.7"', '"0.7"'], "3,1"],
 ])("of versions with the rules %j, the versions %s are loaded", (names, loaded) => {
-  const programs = names.map((rules, at) => programOf(at + 1, "", "", rules));
+  const programs: ProgramModule[][] = names.map((rules, at) => programOf(at + 1, "", "", rules));
   const modules = programs.reduce((earlier, own) => joinPrograms(own, earlier));
   const paths = new RealmProgram(modules).modulesFor(1).map(({ path }) => path);
   expect(paths.flatMap((path) => /^\/shop-(\d)\.mjs$/.exec(path)?.[1] ?? []).join()).toBe(loaded);
