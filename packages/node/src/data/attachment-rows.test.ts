@@ -39,7 +39,6 @@ function replicaWith(states: readonly AttachmentState[]) {
     faults: FaultModel.hybrid(3),
     hostKeys: [],
     hash: digestOf,
-    hasOwners: false,
     ownerOf: (caller) => caller,
   });
   attachments.open(entries());
@@ -47,7 +46,7 @@ function replicaWith(states: readonly AttachmentState[]) {
     const upload = { id: toDigest(fromHex(idOf(number))), size: 4, type: "text/plain" };
     attachments.advance(attachments.announce(upload, CALLER, 0), state);
   }
-  const schedule = new Schedule(entries(), true);
+  const schedule = new Schedule(entries());
   const { state } = service;
   const source = { replica: 0, slot: 0, service, state, events: new EventLog({}), schedule, attachments };
   return { source, set: (...pairs: string[][]) => service.apply(encodeJson(["set", pairs])) };

@@ -26,7 +26,6 @@ export async function attachmentRows(
   signal: AbortSignal | undefined,
 ): Promise<Rows<AttachmentRow>> {
   const { attachments: table, state } = source;
-  if (table === undefined) return { rows: [] };
   const { openings } = table;
   const pause = async (): Promise<void> => {
     await sleep(TURN_MILLIS, undefined, { signal });

@@ -1,7 +1,9 @@
+import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
+import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
 import { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { collection } from "@destiny/core/service/collections/collection";
@@ -12,6 +14,7 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { pagesOf } from "@destiny/core/service/versions/convertible";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CALL_LIMITS, RecentCalls } from "@destiny/runtime/determinism/output/recent-calls";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
@@ -29,7 +32,14 @@ function sourceOf(service: Service, more: Partial<DataSource> = {}): DataSource 
     service,
     state: service.state,
     events: new EventLog({}),
-    schedule: null,
+    schedule: new Schedule(entries()),
+    attachments: new AttachmentTable({
+      self: 0,
+      faults: FaultModel.hybrid(3),
+      hostKeys: [],
+      hash: digestOf,
+      ownerOf: (caller) => caller,
+    }),
     ...more,
   };
 }
@@ -143,7 +153,7 @@ test("a store without an index and with more keys than one scan lists each key o
 });
 
 test("scheduled commands are paged in the order in which they will run", () => {
-  const schedule = new Schedule(entries(), true);
+  const schedule = new Schedule(entries());
   const timeOf = (number: number): number => (number * 7) % 11;
   for (const number of range(40))
     schedule.add({ at: timeOf(number), caller: CALLER, command: encodeJson(["ring", number]) }, number);

@@ -1,4 +1,3 @@
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { UNSTABLE_MAX } from "@destiny/core/replica/checkpoints/transfer/snapshots";
 import { checkpointBytesOn, RETENTION_LIMITS } from "@destiny/core/replica/state/retention/retention";
 import { expect, test } from "vitest";
@@ -75,7 +74,7 @@ test.each([256, 512, 1_024, 1_000_000])(
   (mebibytes) => {
     const disk = { totalBytes: mebibytes * MIB, freeBytes: 0 };
     const reserve = reserveOf(disk);
-    const batches = checkpointBytesOn(disk.totalBytes - reserve, { featureLevel: NEWEST_FEATURE_LEVEL });
+    const batches = checkpointBytesOn(disk.totalBytes - reserve);
     const demand = { logs: { log: 0, audit: 0 }, liveBytes: 0, pendingBytes: 0, reusableBytes: 0 };
     const { log, audit } = fittedLogLimits({ log: 512 * MIB, audit: 512 * MIB }, disk, demand);
     // Events, history, replies and idempotency records each keep their minimum.

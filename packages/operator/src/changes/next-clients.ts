@@ -4,12 +4,12 @@ import { ANYONE } from "@destiny/node/genesis/access-rules";
 import { admissionTestOf, anyoneExcept } from "@destiny/node/genesis/admission";
 import { mergeNames, namesIn, withNames } from "@destiny/node/genesis/client-names";
 import { memberOf } from "@destiny/node/genesis/epoch";
-import {
-  type ClientNames,
-  type Genesis,
-  type GenesisAccessRule,
-  type GenesisClientPolicy,
-  type IssuingKeys,
+import type {
+  ClientNames,
+  Genesis,
+  GenesisAccessRule,
+  GenesisClientPolicy,
+  IssuingKeys,
 } from "@destiny/node/genesis/genesis";
 import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
 import { keysIn, keysOfKind, keysOver } from "@destiny/node/genesis/key-list";

@@ -223,7 +223,6 @@ test("a former administrator gets no export", async () => {
 
 test.each<[string, (scene: Scene) => Promise<Uint8Array>]>([
   ["says that the key is no administrator's", async () => Uint8Array.of(Answer.NotAdministrator)],
-  ["says that the cluster has no tree", async () => Uint8Array.of(Answer.NoTree)],
   ["sends an unknown answer", async () => Uint8Array.of(200)],
   [
     "sends another state under the true certificate",

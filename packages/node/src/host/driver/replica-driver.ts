@@ -7,7 +7,7 @@ import type {
   LogRecord,
 } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import { type InstanceId, type ReplicaId } from "@destiny/core/kernel/ids";
+import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { asError } from "@destiny/core/kernel/thrown";
 import { type Traffic, trafficOf } from "@destiny/core/link/traffic";
