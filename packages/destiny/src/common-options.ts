@@ -24,8 +24,8 @@ export interface CommonOptions {
    */
   readonly ordered?: boolean;
   /**
-   * Whether queries may be answered without a slot. `withProof()` after such an answer can give a proof that
-   * needs a verifier of 0.6.0 or later. True by default only in a cluster founded at feature level 6 or higher.
+   * Whether queries may be answered without a slot. True by default if `client.json` shows that all members
+   * have vouched for such answers since the cluster was founded.
    */
   readonly fastReads?: boolean;
   /** How long a call may take: 30,000. */

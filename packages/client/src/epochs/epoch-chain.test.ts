@@ -124,7 +124,7 @@ test.each<[string, Uint8Array, RegExp]>([
   expect(chain.epoch).toBe(2);
 });
 
-test("a released client.json of a plain cluster takes keys and administrators from the genesis with its digest, and from no other", async () => {
+test("an early client.json of a plain cluster takes keys and administrators from the genesis with its digest, and from no other", async () => {
   const chain = new EpochChain(withoutEpochs({ ...first, replyScheme: { kind: "plain" } }));
   const identity = Uint8Array.from([...IDENTITY, 32]);
   await expect(chain.extend({ identity, handovers: [toSecond] })).rejects.toThrow("fetch a new client.json");

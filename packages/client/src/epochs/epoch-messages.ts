@@ -59,22 +59,15 @@ export interface MachineReport {
   readonly services: readonly ServiceVersion[];
   /** What an upgrade to the newest of them would convert and build, and what it means for clients. */
   readonly effects?: readonly string[] | undefined;
-  /**
-   * The digest of the machine's program, in hex. Absent for the key-value store, and before version 0.4.0.
-   */
+  /** The digest of the machine's program, in hex. Absent for the key-value store. */
   readonly programDigest?: string | undefined;
-  /**
-   * The digest of feature level 5, over all loaded modules. Absent for a program with one version, and before
-   * version 0.5.0.
-   */
+  /** The digest over all loaded modules. Absent for a program with one version. */
   readonly loadedDigest?: string | undefined;
-  /** The versions that may run outside their realm from feature level 6. Absent before version 0.6.0. */
+  /** The versions that may run outside their realm. */
   readonly outsideRealm?: readonly string[] | undefined;
-  /** The versions whose rules are older than the realm. Absent before version 0.7.0. */
-  readonly beforeRealm?: readonly string[] | undefined;
   /** Why the machine would not be ready for a raise that keeps the version in force. */
   readonly unreadyForRaise?: string | undefined;
-  /** The later versions that come from a version file of 0.7.0. Absent before version 0.8.0. */
+  /** The later versions that come from a version file of 0.7.0. */
   readonly sharingGlobals?: readonly string[] | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,

@@ -42,9 +42,8 @@ export interface DescribedCall {
   readonly args: Json;
   readonly outcome: ReceiptOutcome;
   /**
-   * The version of the service by which `name`, `args` and the result must be read. Absent below feature
-   * level 4, and for the calls of earlier client libraries. A saved receipt has the version only in its
-   * certified bytes, so that version 0.3.0 can verify it.
+   * The version of the service by which `name`, `args` and the result must be read. Absent if the receipt
+   * names none. A saved receipt has the version only in its certified bytes.
    */
   readonly version?: string;
 }

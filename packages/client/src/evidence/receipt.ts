@@ -69,7 +69,7 @@ export function toReceipt(cluster: string, operation: Uint8Array, reply: Verifie
     operation: toHex(operation),
     reply: replyToJson(reply),
   };
-  // Not enumerable, because version 0.3.0 refuses a saved receipt that has a further field.
+  // Not enumerable, because a saved receipt has the version only in its certified bytes.
   return Object.defineProperty(receipt, "version", { value: version });
 }
 

@@ -32,7 +32,7 @@ async function scene() {
     reads.shift()?.(value === undefined ? value : { outcome: outcomeOf(value), seq, entry: 0 });
     return turn();
   };
-  /** As a replica up to 0.8.0 sends it. */
+  /** A hint without a pushed result. */
   const hint = (replica: number, value: number) => {
     subscription.onHint(replica, { id: 1, digest: digestOf(bytesOf(value)) });
     return turn();

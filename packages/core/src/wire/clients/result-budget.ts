@@ -2,8 +2,8 @@ import { invariant } from "../../kernel/invariant.ts";
 import { DecodeError } from "../reader.ts";
 
 /**
- * Lets a request have more operations than a reply has room for at their largest results. From feature level
- * 6 on (docs/adr/result-budgets.md).
+ * Lets a request have more operations than a reply has room for at their largest results
+ * (docs/adr/result-budgets.md).
  */
 export interface ResultBudget {
   /** No further operation runs once the results have this size: a multiple of 1 KiB, up to 1 MiB. */
