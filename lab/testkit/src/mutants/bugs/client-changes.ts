@@ -11,7 +11,8 @@ export const CLIENT_CHANGE_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "executes the requests of a removed key where anyone may submit",
     source: SOURCE,
     file: "packages/core/src/replica/execution/executor.ts",
-    find: "if (clientPolicy.removed?.has(identityOf(client)) === true) return false;",
+    find: "return clientPolicy.removed?.has(identityOf(client)) !== true;",
+    replace: "return true;",
     test: [TESTS, "a removed key loses its leases and its requests"],
   },
   "removal-keeps-leases": {

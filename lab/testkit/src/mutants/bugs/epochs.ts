@@ -19,8 +19,8 @@ const SIMULATED = plant("single-hybster", 3, {
     source: "E1",
     protocol: "destiny",
     file: "packages/core/src/replica/checkpoints/checkpointer.ts",
-    find: "return this.#isFinal(this.#checkpoint.seq) && form",
-    replace: "return form",
+    find: "return this.#isFinal(this.#checkpoint.seq) ?",
+    replace: "return this.#checkpoint.seq >= 0 ?",
     oracle: "E1 one end",
   },
   "epoch-end-in-memory": {

@@ -95,7 +95,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "lets every burst of requests restart the round: a faulty primary stops the time",
     source: SOURCE,
     file: AGREED_TIME,
-    find: "this.#deferred.size === 0 && mayRestart",
+    find: "this.#deferred.size === 0 && !this.#isRoundRestarted",
     replace: "this.#deferred.size === 0",
     test: [EXECUTION, "bursts of requests before the readings"],
   },

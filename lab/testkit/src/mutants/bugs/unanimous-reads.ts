@@ -145,11 +145,4 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: " && isSameState(vouch.state, other.state)",
     test: [VERIFY_TESTS, "a known root proves"],
   },
-  "unanimous-paths-below-their-level": {
-    title: "passes a bundle that takes paths to members that may not know them",
-    source,
-    file: `${REPLICA}/unanimous/unanimous-reads.ts`,
-    find: " || (bundle.takesPaths && !knowsPaths)",
-    test: [VOUCHER_TESTS, "below feature level 9"],
-  },
 }).map((bug) => ({ ...bug, callers: true }));

@@ -40,7 +40,7 @@ export const USER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "users-waiting-call-runs": {
     title: "runs the waiting request of a key that has ended",
     file: REQUESTS,
-    find: "users?.refusalOf(request.client, request)",
+    find: "users.refusalOf(request.client, request)",
     replace: "undefined",
     ...JUDGED,
   },
@@ -62,8 +62,8 @@ export const USER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "users-read-as-stranger": {
     title: "vouches for a user's read as a stranger's while the certificate is withheld",
     file: `${REPLICA}/reads/state-queries.ts`,
-    find: "state.users?.actsAs(caller, expected) !== false",
-    replace: "(!state.users?.keys.get(caller) || state.users.actsAs(caller, expected))",
+    find: "state.users.actsAs(caller, expected)",
+    replace: "(!state.users.keys.get(caller) || state.users.actsAs(caller, expected))",
     ...JUDGED,
   },
   "users-earlier-roles": {

@@ -20,8 +20,8 @@ export const MIRBFT_BUGS: readonly PlantedBug[] = plant("mirbft", 4, {
     title: "votes for commands of clients that belong to another leader",
     source: "mirbft.md 3",
     file: ORDERER,
-    find: "const verdict = isOwner ? judgeBatch(batch, this.#context) : Verdict.Fault;",
-    replace: "const verdict = isOwner || turn >= 0 ? judgeBatch(batch, this.#context) : Verdict.Fault;",
+    find: "const verdict = isOwner ? judgeBatch(batch, this.#context.hash) : Verdict.Fault;",
+    replace: "const verdict = isOwner || turn >= 0 ? judgeBatch(batch, this.#context.hash) : Verdict.Fault;",
     test: [ORDERER_TEST, "3: commands of another leader's clients"],
   },
   "mirbft-empty-slots": {

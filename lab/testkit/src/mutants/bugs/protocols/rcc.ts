@@ -39,7 +39,7 @@ const OVER_PBFT = plant("rcc", 4, {
     title: "votes for commands that a substitute proposes in the name of an absent coordinator",
     source: "rcc.md 2",
     file: CONTRIBUTION,
-    find: "view % n !== 0 && requestsOf(value, rules.hash).length > 0",
+    find: "view % n !== 0 && requestsOf(value, hash).length > 0",
     replace: "view < 0",
     test: [CONTRIBUTION_TEST, "rcc.md 2: a substitute proposes no commands"],
   },
