@@ -1,41 +1,49 @@
+// A cluster of the last release is upgraded one replica at a time and then raised, while clients of both versions write and read.
 import { join } from "node:path";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
-import { installedNode } from "../support/other-node.ts";
-import { INIT, MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
-import { CURRENT, LAST_RELEASE, RELEASES, releasedBuild } from "../support/releases/released-builds.ts";
+import { MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
+import { CURRENT, LAST_RELEASE, releasedBuild } from "../support/releases/released-builds.ts";
 import { installParcels, PARCELS_QUOTA } from "../support/services/parcels.ts";
-import { run } from "../support/shell.ts";
-
-// A cluster that a released version made is upgraded one replica at a time, while clients of both versions write and read.
-// From 0.4.0 on, its feature level is then raised under the same load.
 
 const HANG_MILLIS = 1_800_000;
-const CLUSTERS = [
-  { protocol: "destiny", n: 3 },
-  { protocol: "dqpbft", n: 4 },
-];
-/** The case that CI runs. */
-const USUAL = { ...LAST_RELEASE, protocol: "dqpbft", n: 4 };
-/** The last release has both protocols, and earlier releases take them in turn. */
-const CASES = RELEASES.flatMap((release, at) => {
-  const clusters = CLUSTERS.filter((_, turn) => release === LAST_RELEASE || turn === at % CLUSTERS.length);
-  return clusters.map((cluster) => ({ ...release, ...cluster }));
-});
+const DESTINY = { protocol: "destiny", n: 3 };
+const DQPBFT = { protocol: "dqpbft", n: 4 };
 
 function statusesOf(cluster: LocalCluster) {
   return Promise.all(cluster.genesis.replicas.map(({ id }) => cluster.status(id)));
 }
 
-/** Restarts one replica at a time with this checkout, and these options of `destiny start`. */
-async function replaceEach(
+/** Founds a cluster with a release and these options of `destiny init`, and starts its replicas. */
+async function found(
   upgrade: MixedCluster,
-  cluster: LocalCluster,
+  released: string,
+  { protocol, n }: typeof DESTINY,
   ...options: string[]
-): Promise<void> {
+): Promise<LocalCluster> {
+  await upgrade.run(
+    released,
+    "init",
+    "--dir",
+    "cluster",
+    "--protocol",
+    protocol,
+    "--replicas",
+    `${n}`,
+    ...options,
+  );
+  const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
+  for (const { id } of cluster.genesis.replicas) upgrade.startReplica(id, released);
+  await upgrade.waitUntil("the released replicas run", async () => (await statusesOf(cluster)).length === n);
+  return cluster;
+}
+
+/** Restarts one replica at a time with this checkout and these options of `destiny start`, and raises the level. */
+async function upgradeAll(upgrade: MixedCluster, cluster: LocalCluster, ...options: string[]): Promise<void> {
+  await upgrade.expectService("before the upgrade");
   for (const { id, http } of cluster.genesis.replicas) {
     await upgrade.stopReplica(id);
     await upgrade.expectService(`with ${id} replicas upgraded and one down`);
@@ -46,6 +54,8 @@ async function replaceEach(
     );
   }
   await upgrade.expectService("after the upgrade");
+  await upgrade.run(CURRENT, "upgrade", "--dir", "cluster");
+  expect(cluster.genesis.parameters.featureLevel).toBe(NEWEST_FEATURE_LEVEL);
 }
 
 async function awaitEqualStates(upgrade: MixedCluster, cluster: LocalCluster): Promise<void> {
@@ -57,50 +67,21 @@ async function awaitEqualStates(upgrade: MixedCluster, cluster: LocalCluster): P
   });
 }
 
-async function raiseLevel(upgrade: MixedCluster, cluster: LocalCluster): Promise<void> {
-  await run(
-    upgrade.folder,
-    process.execPath,
-    join(CURRENT, "packages/cli/dist/main.js"),
-    "upgrade",
-    "--dir",
-    "cluster",
-  );
-  expect(cluster.genesis.parameters.featureLevel).toBe(NEWEST_FEATURE_LEVEL);
-}
-
-test.for(CASES)(
-  "$protocol of version $version serves old and new clients at every step of a rolling upgrade",
+test.for([DESTINY, DQPBFT])(
+  "the store of $protocol serves old and new clients at every step of a rolling upgrade",
   { tags: ["soak"], timeout: HANG_MILLIS },
-  async ({ version, commit, protocol, n }) => {
-    const released = await releasedBuild(commit);
+  async (shape) => {
+    const released = await releasedBuild(LAST_RELEASE.commit);
     const upgrade = new MixedCluster();
     onTestFinished(() => upgrade.close());
-    await run(upgrade.folder, ...upgrade.script("init", released, INIT), protocol, `${n}`);
-    const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
-    const { replicas } = cluster.genesis;
-
-    for (const { id } of replicas) upgrade.startReplica(id, released);
-    await upgrade.waitUntil(
-      "the released replicas run",
-      async () => (await statusesOf(cluster)).length === n,
-    );
-    upgrade.startWriter("old", released);
-    upgrade.startWriter("new", CURRENT);
-    const isRaised = version >= "0.4.0";
-    if (isRaised) {
-      upgrade.startLibraryWriter("old-library", released);
-      upgrade.startLibraryWriter("new-library", CURRENT);
-    }
-    await upgrade.expectService("before the upgrade");
-    await replaceEach(upgrade, cluster);
-    if (isRaised) {
-      await raiseLevel(upgrade, cluster);
-      // These clients connect with the new `client.json`.
-      upgrade.startLibraryWriter("old-late", released);
-      upgrade.startLibraryWriter("new-late", CURRENT);
-      await upgrade.expectService("at the newest level");
-    }
+    const cluster = await found(upgrade, released, shape);
+    upgrade.startStoreWriter("old", released);
+    upgrade.startStoreWriter("new", CURRENT);
+    await upgradeAll(upgrade, cluster);
+    // These clients connect with the new `client.json`.
+    upgrade.startStoreWriter("old-late", released);
+    upgrade.startStoreWriter("new-late", CURRENT);
+    await upgrade.expectService("at the newest level");
 
     const keys = await upgrade.stopWriters();
     const db = await connect(cluster.directory, { timeoutMillis: STEP_MILLIS });
@@ -110,28 +91,25 @@ test.for(CASES)(
   },
 );
 
-async function upgradeParcels({ version, commit, protocol, n }: (typeof CASES)[number]): Promise<void> {
-  const released = await releasedBuild(commit);
+async function upgradeParcels(shape: typeof DESTINY): Promise<void> {
+  const released = await releasedBuild(LAST_RELEASE.commit);
   const upgrade = new MixedCluster();
   onTestFinished(() => upgrade.close());
-  const watches = version >= "0.6.0";
-  const before = installParcels(join(upgrade.folder, "before"), released, watches);
-  const after = installParcels(join(upgrade.folder, "after"), CURRENT, watches);
-  const init = `init --dir cluster --protocol ${protocol} --replicas ${n} --quota ${PARCELS_QUOTA}`;
-  const main = join(released, "packages/cli/dist/main.js");
-  await run(upgrade.folder, process.execPath, main, ...init.split(" "), "--program", before.service);
-  const cluster = new LocalCluster(join(upgrade.folder, "cluster"));
-
-  // This is the oldest Node of the releases up to 0.8.0.
-  if (version <= "0.8.0") upgrade.releasedNode = await installedNode("20");
-  for (const { id } of cluster.genesis.replicas) upgrade.startReplica(id, released);
-  await upgrade.waitUntil("the released replicas run", async () => (await statusesOf(cluster)).length === n);
-  upgrade.startOwnWriter("old", before.writer);
-  upgrade.startOwnWriter("new", after.writer);
-  await upgrade.expectService("before the upgrade");
-  await replaceEach(upgrade, cluster, "--program", after.service);
-  await raiseLevel(upgrade, cluster);
-  upgrade.startOwnWriter("old-late", before.writer);
+  const before = installParcels(join(upgrade.folder, "before"), released);
+  const after = installParcels(join(upgrade.folder, "after"), CURRENT);
+  const cluster = await found(
+    upgrade,
+    released,
+    shape,
+    "--quota",
+    PARCELS_QUOTA,
+    "--program",
+    before.service,
+  );
+  upgrade.startWriter("old", before.writer);
+  upgrade.startWriter("new", after.writer);
+  await upgradeAll(upgrade, cluster, "--program", after.service);
+  upgrade.startWriter("old-late", before.writer);
   await upgrade.expectService("at the newest level");
 
   // The writers' next comparisons read what the disks hold.
@@ -146,11 +124,9 @@ async function upgradeParcels({ version, commit, protocol, n }: (typeof CASES)[n
 test(
   "a service with indexes, the time, a quota and live queries loses nothing while the last release is upgraded",
   { timeout: HANG_MILLIS },
-  () => upgradeParcels(USUAL),
+  () => upgradeParcels(DQPBFT),
 );
 
-test.for(CASES.filter(({ version }) => version >= "0.5.0"))(
-  "the same holds for $protocol of version $version, whose Node may be upgraded too",
-  { tags: ["soak"], timeout: HANG_MILLIS },
-  upgradeParcels,
+test("the same holds with trusted signers", { tags: ["soak"], timeout: HANG_MILLIS }, () =>
+  upgradeParcels(DESTINY),
 );

@@ -1,4 +1,4 @@
-// A service and its clients as sources, so that each runs with the package `destiny` of any checkout from 0.5.0 on.
+// A service and its clients as sources, so that each runs with the package `destiny` of the last release and with this one.
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PAUSE } from "../releases/mixed-cluster.ts";
@@ -7,6 +7,7 @@ import { PAUSE } from "../releases/mixed-cluster.ts";
 const SERVICE = `import { collection, defineService } from "destiny";
 export default defineService({
   name: "parcels",
+  rules: "0.7",
   collections: {
     steps: collection(),
     parcels: collection().withIndexes({ byDepot: ({ route, seen }) => [route, seen.depot, seen.at] }),
@@ -37,7 +38,7 @@ export const PARCELS_QUOTA = "2MiB";
 
 /**
  * Ends at the first difference from its model. It prints a line only after it has compared all that a route has
- * ever written, by key and by index. With `WATCHES`, it also waits for a live query after every fifth step.
+ * ever written, by key and by index. It also waits for a live query after every fifth step.
  */
 const WRITER = `import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { connect } from "destiny";
@@ -47,7 +48,7 @@ const calls = parcels(db);
 const compare = (a, b) => (a > b) - (a < b);
 await Promise.all(["süd", "北", "west"].map(async (name) => {
   const [route, model] = [process.argv[2] + "/" + name + "/", new Map()];
-  const counts = WATCHES ? db.live(parcels).steps(route).values() : undefined;
+  const counts = db.live(parcels).steps(route).values();
   let shown = -1;
   const keyOf = (number) => route + ["ｚ", "📦", "é"][number % 3] + (number % 300);
   for (let number = 0, last = 0; ; number++) {
@@ -69,7 +70,7 @@ await Promise.all(["süd", "北", "west"].map(async (name) => {
     const byKey = [...model].sort(([a], [b]) => compare(a, b));
     const byDepot = byKey.toSorted(([, a], [, b]) => compare(a.seen.depot, b.seen.depot) || a.seen.at - b.seen.at);
     deepEqual(await calls.list(route), [byKey, byDepot.map(([key]) => key)]);
-    while (WATCHES && number % 5 === 0 && shown <= number) {
+    while (number % 5 === 0 && shown <= number) {
       const { value } = await counts.next();
       ok(value > shown && value <= number + 1, "a live query has gone from " + shown + " to " + value);
       shown = value;
@@ -80,16 +81,12 @@ await Promise.all(["süd", "北", "west"].map(async (name) => {
 }));`;
 
 /** Makes a project that has a checkout's `destiny` installed. The writer's argument is its name. */
-export function installParcels(
-  folder: string,
-  checkout: string,
-  watches = false,
-): { service: string; writer: string } {
+export function installParcels(folder: string, checkout: string): { service: string; writer: string } {
   const service = join(folder, "service.mjs");
   const writer = join(folder, "writer.mjs");
   mkdirSync(join(folder, "node_modules"), { recursive: true });
   symlinkSync(join(checkout, "packages/destiny"), join(folder, "node_modules/destiny"));
   writeFileSync(service, SERVICE);
-  writeFileSync(writer, `const WATCHES = ${watches};\n${WRITER}`);
+  writeFileSync(writer, WRITER);
   return { service, writer };
 }

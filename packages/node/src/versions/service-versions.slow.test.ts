@@ -336,3 +336,29 @@ test("an upgrade gives a scheduled command without a version the running one", a
   expect(versions.convert(changeTo(await epoch(1, v2)), schedule)).toBe(true);
   expect(versionOf(schedule.take().command)).toBe("1");
 });
+
+test("below level 10, no version without rules comes into force or converts data", async () => {
+  const atLevel9 = async (number: number, service: ServiceId): Promise<Genesis> => {
+    const newest = await epoch(number, service);
+    return { ...newest, parameters: { ...newest.parameters, featureLevel: 9, versionLevel: undefined } };
+  };
+  const shared = {
+    name: "count",
+    initial: () => ({ count: 0 }),
+    commands: {},
+    fromPrevious: "unchanged",
+  } as const;
+  const first = defineService({ name: "count", rules: "0.7", initial: shared.initial, commands: {} });
+  const unnamed = defineService({ ...shared, version: 2, previous: first });
+  const last = defineService({ ...shared, version: 3, rules: "0.7", previous: unnamed });
+  const versions = versionsOf(last);
+  versions.open(await atLevel9(0, first));
+  for (const version of [unnamed, last]) {
+    const next = await atLevel9(1, version);
+    expect(versions.readiness(next)).toContain('version 2 of the service "count" names no rules');
+    expect(() => versions.convert(changeTo(next))).toThrow("names no rules");
+  }
+  expect(versions.readiness(await epoch(1, last))).toBeNull();
+  const running = await atLevel9(1, unnamed);
+  expect(() => versions.open(running)).toThrow("migrate --check");
+});

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { mkdtempDisposableSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
@@ -101,11 +101,9 @@ export class Crossing {
 
   async #upgradeTo({ service, file }: NextProgram, waiting: Waiting): Promise<void> {
     if (isSameService(this.#machines.current().service ?? null, service)) return;
-    await this.#change(
-      `bring version ${service.version} into force`,
-      ["upgrade", "--program", file],
-      waiting,
-    );
+    // An earlier run may have left the upgrade to a program that the user has corrected since.
+    const args = ["upgrade", "--program", file, "--replace-pending"];
+    await this.#change(`bring version ${service.version} into force`, args, waiting);
   }
 
   async #change(purpose: string, args: readonly string[], waiting: Waiting): Promise<void> {
@@ -123,23 +121,14 @@ export class Crossing {
 
   /** Waits for the background work, and for a stable checkpoint after it, so that no replica replays that work. */
   async #settle(waiting: Waiting, program: string | undefined): Promise<void> {
-    const { directory, keys, log } = this.#options;
-    log("step: finish the background work, and take a checkpoint");
+    this.#options.log("step: finish the background work, and take a checkpoint");
     const statuses = await awaitReplicas(waiting, ({ conversions = [] }) => {
       const running = conversions.find(({ isRunning, dropping }) => isRunning || dropping.length > 0);
       return running === undefined ? null : `works on the collection ${running.collection}`;
     });
     this.#refusePending(statuses, program);
     const slot = Math.max(...statuses.map(({ executed }) => executed));
-    // An export is the bridge's command that takes a checkpoint. It may fail later, for example at a lost attachment.
-    using scratch = mkdtempDisposableSync(join(directory, ".export-"));
-    const args = [
-      "export",
-      "--out",
-      join(scratch.path, "state"),
-      ...keys.slice(0, 1).flatMap((key) => ["--key", key]),
-    ];
-    const isExported = await this.#command(args, waiting, "quiet");
+    const isExported = await this.#export(waiting);
     if (!isExported && (await awaitSameSlot(waiting)).every(({ stable }) => stable < slot))
       throw new Error(
         "the bridge has failed to take a checkpoint: mend the cause above, and repeat this command",
@@ -147,6 +136,19 @@ export class Crossing {
     await awaitReplicas(waiting, ({ stable }) =>
       stable < slot ? `has no stable checkpoint after slot ${slot}` : null,
     );
+  }
+
+  /** An export is the bridge's command that takes a checkpoint. It may fail later, for example at a lost attachment. */
+  async #export(waiting: Waiting): Promise<boolean> {
+    const { directory, keys } = this.#options;
+    const scratch = join(directory, ".export");
+    mkdirSync(scratch, { recursive: true, mode: 0o700 });
+    const key = keys[0] === undefined ? [] : ["--key", keys[0]];
+    try {
+      return await this.#command(["export", "--out", join(scratch, "state"), ...key], waiting, "quiet");
+    } finally {
+      rmSync(scratch, { recursive: true, force: true });
+    }
   }
 
   #refusePending(statuses: readonly StatusReport[], program: string | undefined): void {
