@@ -9,6 +9,8 @@ import type { Cost, Measured } from "./subject.ts";
 
 const NODE_OPTIONS = ["--max-semi-space-size=64", "--no-allocation-site-pretenuring", "--expose-gc"];
 const LOADING_MAX: Cost = { millis: 60_000, megabytes: 2_000 };
+/** What a request may use under any bound, because the walk through the realm is a request too. */
+const REQUEST_MIN: Cost = { millis: 4_000, megabytes: 600 };
 const running = new Set<ChildProcess>();
 
 process.on("exit", () => {
@@ -69,8 +71,8 @@ export class WatchedChild {
     this.#isLoaded = true;
     const { millis, megabytes } = this.#target.bound;
     return this.#send([name, ...args], {
-      millis: 4 * millis,
-      megabytes: 2 * megabytes + 200,
+      millis: Math.max(4 * millis, REQUEST_MIN.millis),
+      megabytes: Math.max(2 * megabytes + 200, REQUEST_MIN.megabytes),
     }) as Answer<Name>;
   }
 
