@@ -15,7 +15,7 @@ let runningInvocation: GuardedInvocation | undefined;
 /**
  * The agreed values of the command or query that is running. Undefined in `initial` and outside the service.
  */
-export function agreedValues(): Pick<GuardedInvocation, "now" | "random" | "featureLevel"> | undefined {
+export function agreedValues(): Pick<GuardedInvocation, "now" | "random"> | undefined {
   return runningInvocation;
 }
 
