@@ -58,7 +58,7 @@ test("scheduled commands run once, in order, at their time and for their caller"
     { label: "again", at: 1015, by: testId("alice") },
     { label: "late", at: 1050, by: testId("alice") },
   ]);
-  expect(await tested.client("bob").rings()).toEqual([3, "bob", 2100]);
+  expect(await tested.client("bob").rings()).toEqual([3, testId("bob"), 2100]);
 });
 
 test("a command that is scheduled for a time that has passed runs in the next millisecond", async () => {

@@ -176,7 +176,7 @@ function testedOn<Commands, Queries, Events, State>(
     },
     client: (name) => bind(service, transportTo(replica, testId(name))),
     user(name, options) {
-      const user = testUser(name, options, service.describe?.().roles);
+      const user = testUser(name, options, service.describe().roles);
       return bind(service, transportTo(replica, testUserId(name, options), user));
     },
     advance: (millis) =>

@@ -214,7 +214,7 @@ export class TestReplica {
   #prepare(code: PreparedCode): string | null {
     const preparer = new Preparer(this.#service);
     while (!preparer.step(0, () => code))
-      if (this.#service.state.background?.preparation?.phase() === "settled")
+      if (this.#service.state.background?.preparation.phase() === "settled")
         return listUnfit(present(preparer.progress ?? undefined, "a preparation")).join("; ");
     return null;
   }

@@ -35,7 +35,7 @@ export class Preparer {
   }
 
   get progress(): PreparationProgress | null {
-    return this.#running.state.background?.preparation?.progress() ?? null;
+    return this.#running.state.background?.preparation.progress() ?? null;
   }
 
   /** Runs one step for the change with this serial number. Returns whether the switch can follow. */

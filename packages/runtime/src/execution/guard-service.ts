@@ -129,7 +129,7 @@ function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void)
         const restore = allowSecondRun();
         try {
           return observed("the check of indexes and schemas", (onUnfit) =>
-            runGuarded(undefined, () => background.checkIndexes?.({ ...check, onUnfit }) ?? []),
+            runGuarded(undefined, () => background.checkIndexes({ ...check, onUnfit })),
           );
         } finally {
           restore();

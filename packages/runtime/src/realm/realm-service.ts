@@ -197,7 +197,7 @@ export class RealmService implements Service {
           this.#inStep(() => background.step(onError)),
         );
       },
-      checkIndexes: this.#local((check) => this.#inStep(() => background.checkIndexes?.(check) ?? [])),
+      checkIndexes: this.#local((check) => this.#inStep(() => background.checkIndexes(check))),
     };
   }
 

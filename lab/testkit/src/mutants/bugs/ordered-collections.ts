@@ -61,12 +61,6 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
     find: "[this.sizes.serviceEntries, this.sizes.tree.ordered]",
     replace: "[this.sizes.serviceEntries]",
   },
-  "ordered-move-frees-share": {
-    title: "takes a moved entry from its owner",
-    ...testedBy("entries keep their owner"),
-    file: `${QUOTA}/state-quota.ts`,
-    find: "if (ordered.get(orderedKeyOf(key)) === undefined)",
-  },
   "ordered-proof-without-path": {
     title: "takes a proof without a path in the ordered tree for the absence of its key",
     ...testedBy("a proof shows"),

@@ -253,7 +253,7 @@ function epochStateOf(
     members,
     clientChangeOf,
     convert: (change: Change): Conversion => convert?.(change, timeOf().pendingCommands) ?? true,
-    abandonPreparation: () => service.state.background?.preparation?.abandon(),
+    abandonPreparation: () => service.state.background?.preparation.abandon(),
   });
 }
 

@@ -254,6 +254,7 @@ function checkTime(at: unknown): number {
 function numberOfId(id: unknown): number {
   if (typeof id === "string" && ID.test(id)) return Number(id.slice(ID_PREFIX.length));
   const given = typeof id === "string" ? JSON.stringify(id.slice(0, 60)) : `a value of the type ${typeof id}`;
+  // The text is a part of replies, so it keeps naming a level.
   throw new Error(
     `cancel: the argument must be an id that schedule has returned at feature level 4 or higher, not ${given}`,
   );

@@ -47,8 +47,11 @@ export function findHashedCollection(entries: Entries): string | undefined {
  */
 export function refuseHashed(changes: CollectionChanges, { name, isOrdered, move, indexes }: Layout): void {
   const heads = isOrdered ? [] : [`${name}#`, `${name}#!`, ...indexes.map(({ id }) => headOfIndex(id))];
-  if (move !== undefined || heads.some((head) => headIn(changes.record(head)).size > 0))
-    throw hashedCollectionError(name);
+  if (move === undefined && heads.every((head) => headIn(changes.record(head)).size === 0)) return;
+  throw new ConfigurationError(
+    `the collection ${name} is stored in an older form, so the data needs destiny migrate: ` +
+      "run destiny migrate --check on it",
+  );
 }
 
 /** Deletes some of the nodes that a dropped index has left in the hashed tree. Returns whether none is left. */
@@ -60,14 +63,6 @@ export function discardHashedNodes(changes: CollectionChanges, id: number): bool
   if (next === 0) changes.delete(name);
   else changes.set(name, jsonText({ ...head, next }));
   return next === 0;
-}
-
-/** The refusal of a state that has a hashed collection. */
-export function hashedCollectionError(name: string): ConfigurationError {
-  return new ConfigurationError(
-    `the collection ${name} is stored in an older form, so the data needs destiny migrate: ` +
-      "run destiny migrate --check on it",
-  );
 }
 
 function headOfIndex(id: number): string {

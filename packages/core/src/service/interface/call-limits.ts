@@ -28,7 +28,7 @@ const CALL_LIMITS: CallLimits = {
   isCharged: true,
 };
 
-/** Level 7 counts no sizes. This is the most that everyday code counts for them in one of that level's seconds. */
+/** The room for sizes of a version whose limit was chosen before sizes counted: what everyday code needs in a second. */
 const KEPT_SIZE_ROOM = 4_000_000;
 
 /** The limits of a version in an epoch with this parameter `limitsLevel`. */

@@ -57,7 +57,7 @@ export class EditedIndexes {
 
   #rebuild(background: BackgroundWork): void {
     this.#record("");
-    const changes = background.checkIndexes?.({ countOf: (size) => size, rebuilds: true }) ?? [];
+    const changes = background.checkIndexes({ countOf: (size) => size, rebuilds: true });
     if (changes.length > 0) this.#options.log("info", "edited indexes are rebuilt", { why: textOf(changes) });
   }
 
@@ -71,7 +71,7 @@ export class EditedIndexes {
       digest = code?.listedDigest?.() ?? code?.loadedDigest();
       return digest === this.#recorded() ? SAMPLE_ENTRIES : size;
     };
-    const changes = background.checkIndexes?.({ countOf, rebuilds: false }) ?? [];
+    const changes = background.checkIndexes({ countOf, rebuilds: false });
     if (changes.length > 0) {
       const why =
         `${textOf(changes)}, although the service's version is the same: start the replica with the ` +

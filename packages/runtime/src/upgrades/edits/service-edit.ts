@@ -69,7 +69,7 @@ export class ServiceEdit {
   /** Converts the running service's data. Returns why nothing has changed, or null. */
   applyTo(data: Convertible, scheduled?: PendingCommands): string | null {
     const failure = this.#calls(scheduled).run(() => this.#convert(data, runConversion));
-    if (failure === null && !this.#isUpgrade) data.service.state.background?.preparation?.adopt();
+    if (failure === null && !this.#isUpgrade) data.service.state.background?.preparation.adopt();
     return failure;
   }
 

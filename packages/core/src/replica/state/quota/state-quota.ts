@@ -1,7 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import type { StateSize } from "../../../service/interface/invocation.ts";
-import { hashedKeyOf, orderedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
+import { hashedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import { type Outcome, OutcomeCode } from "../../../wire/clients/reply.ts";
 import type { Request } from "../../../wire/clients/request.ts";
@@ -244,10 +244,7 @@ export class StateQuota implements DirectPart {
   #onWrite(key: Uint8Array, value: Uint8Array | undefined, map: Entries | StateTree["ordered"]): void {
     if (this.#journal !== null) return this.#journal.note(key, value, map);
     if (value !== undefined || this.#owners === null) return;
-    const { ordered } = this.sizes.tree;
-    if (map === ordered) return this.#owners.release(this.#options.hash(hashedKeyOf(key)));
-    // An entry that has moved into the ordered tree keeps its owner.
-    if (ordered.get(orderedKeyOf(key)) === undefined) this.#owners.release(this.#options.hash(key));
+    this.#owners.release(this.#options.hash(map === this.sizes.tree.ordered ? hashedKeyOf(key) : key));
   }
 
   #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {
