@@ -65,7 +65,7 @@ test("streams of three keys share public pages, and then each gets only the even
 });
 
 test.each<[string, (key: Digest) => Audience | undefined]>([
-  ["released clients", () => undefined],
+  ["readers without an audience", () => undefined],
   ["everyone", () => "everyone"],
   ["another key", () => ({ key: "k".repeat(32), epoch: 1 })],
   ["the reader's key before it had its name", (key) => ({ key, epoch: 0 })],

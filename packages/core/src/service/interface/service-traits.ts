@@ -88,7 +88,7 @@ export interface ServiceTraits {
   readonly readAhead?: (requests: readonly Pick<Request, "operations">[]) => void;
   /** Replaces the usual limits on the size of an operation, a result and an event. */
   readonly largeBytesMax?: number | undefined;
-  /** Whether a library before 0.5.0 gets the events with this key. It gets all if this is absent. */
+  /** Whether a reader that names no audience gets the events with this key. It gets all if this is absent. */
   readonly suitsOldLibrary?: ((eventKey: Uint8Array) => boolean) | undefined;
   /** Replaces the usual limit on one client's scheduled commands. */
   readonly scheduledMax?: number | undefined;
