@@ -28,17 +28,17 @@ export class KeyValueClient {
   }
 
   /** Resolves with whether the key had a value before. */
-  put(key: string, value: Uint8Array | string, options?: SubmitOptions): Promise<Answered<boolean>> {
+  async put(key: string, value: Uint8Array | string, options?: SubmitOptions): Promise<Answered<boolean>> {
     const bytes = typeof value === "string" ? new TextEncoder().encode(value) : value;
     return this.#call(encodeOperation(Command, encodePut(key, bytes)), decodeExisted, options);
   }
 
-  get(key: string, options?: SubmitOptions): Promise<Answered<Uint8Array | undefined>> {
+  async get(key: string, options?: SubmitOptions): Promise<Answered<Uint8Array | undefined>> {
     return this.#call(encodeOperation(Query, encodeGet(key)), decodeValue, options);
   }
 
   /** Resolves with whether the key had a value. */
-  delete(key: string, options?: SubmitOptions): Promise<Answered<boolean>> {
+  async delete(key: string, options?: SubmitOptions): Promise<Answered<boolean>> {
     return this.#call(encodeOperation(Command, encodeDelete(key)), decodeExisted, options);
   }
 

@@ -365,9 +365,9 @@ export class RunningNode implements RunningReplica {
           this.#disk ? this.#disk.attachments.server.accept(socket, admitted) : socket.destroy(),
       },
       {
-        report: (peer, reason) => {
+        report: (peer, reason, advice) => {
           if (reason !== "client-handshake" || performance.now() > this.#ignoreHandshakesUntil)
-            this.#refusals.report(peer, reason);
+            this.#refusals.report(peer, reason, advice);
         },
       },
     );
