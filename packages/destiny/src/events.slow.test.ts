@@ -8,6 +8,7 @@ import {
   encodeEventQuestion,
 } from "@destiny/core/replica/state/events/event-questions";
 import { event } from "@destiny/core/service/calling/event-kinds";
+import { identityOf } from "@destiny/core/wire/clients/client-id";
 import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { type ReadScript, ScriptedEvents } from "@destiny/testkit/client/scripted-events";
@@ -288,7 +289,7 @@ async function followTwice(cluster: ScriptedEvents, admitted: 0 | 1) {
   onTestFinished(() => verifiers.mockRestore());
   const keys: string[] = [];
   cluster.scripts[0] = (request) => {
-    keys.push(request.client);
+    keys.push(identityOf(request.client));
     return cluster.honest(request);
   };
   const streams = [follow(connectTo(cluster))];
