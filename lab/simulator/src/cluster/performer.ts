@@ -1,6 +1,6 @@
 import type { Effect, HistoryRequest, JobResult } from "@destiny/core/effects/effects";
 import { SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/core/frames";
-import { type InstanceId, type ReplicaId } from "@destiny/core/kernel/ids";
+import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { HeldEffects } from "@destiny/core/log/held-effects";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";

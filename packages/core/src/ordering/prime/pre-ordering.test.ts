@@ -39,7 +39,6 @@ class Stage {
     this.preOrdering = new PreOrdering({
       ...ways,
       hash,
-      parameters: {},
       observer: undefined,
       window: WINDOW,
     });

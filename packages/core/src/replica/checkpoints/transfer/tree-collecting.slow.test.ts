@@ -205,7 +205,7 @@ test("a request for unknown nodes or for too many gets nothing", () => {
   });
   const { next } = collecting.take(
     collecting.opening,
-    answer(root, collecting.request(collecting.opening, 1)) as Message,
+    answer(root, collecting.request(collecting.opening, 1)) as StatePages,
     1,
   );
   const branches = next.flatMap((task) => (collecting.request(task, 1) as FetchNodes).places);
