@@ -6,7 +6,7 @@ export interface Column {
   readonly type: ColumnType;
   /** The member of an entry's value that the column holds. */
   readonly member?: string;
-  /** Version 0.7.0 kept the offsets of times. Its definitions lack this mark, so its rows are compared once. */
+  /** A stored definition without this mark is of a column whose times have offsets, so its rows are compared once. */
   readonly isUtc?: true;
 }
 

@@ -77,9 +77,8 @@ export function readPostgresUrl(text: string): PostgresUrl | undefined {
   const given = new Map<string, string>();
   for (const [name, value] of Object.entries({ user, password, host, port, dbname }))
     if (value) given.set(name, decoded(value));
-  // Version 0.7.0 read "+" as a space, which matters only between options.
   for (const [, name = "", value = ""] of pairs as RegExpExecArray[])
-    given.set(decoded(name), decoded(name === "options" ? value.replaceAll("+", " ") : value));
+    given.set(decoded(name), decoded(value));
   const parameters = parametersOf(given);
   return {
     label: `postgres://${authority || "localhost"}${dbname === undefined ? "" : `/${dbname}`}`,
