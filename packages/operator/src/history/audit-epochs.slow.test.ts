@@ -35,6 +35,7 @@ import { loadReplicaConfiguration, openReplyShares } from "@destiny/node/configu
 import { describeCluster, describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { encodeDescription, genesisAfter } from "@destiny/node/genesis/description";
 import { clusterOf, type Genesis, identityOf, preambleOf } from "@destiny/node/genesis/genesis";
+import { OlderDataError } from "@destiny/node/genesis/older-data";
 import { exportChunks } from "@destiny/node/host/export/tree-frames";
 import { encodeSpan } from "@destiny/node/host/history/questions";
 import { Recorder } from "@destiny/node/host/history/recorder";
@@ -378,6 +379,28 @@ test("an audit that ends with an epoch writes an export, from which another audi
   await expect(
     auditHistory({ dir, state: join(dir, FILE), services: async () => services() }),
   ).rejects.toThrow("is no export, so it is not replaced: choose another --state");
+});
+
+test("without the bridge, a history that needs it is verified and not executed", async () => {
+  const causes = [{ kind: "level", text: "it is old" }] as const;
+  const older = { ...services(), prepare: () => Promise.reject(new OlderDataError(undefined, causes)) };
+  await follow(WHOLE);
+  expect(await audit(undefined, older)).toMatchObject({
+    finding: null,
+    holdsThrough: 0,
+    commands: 0,
+    certificates: 3,
+    unexecuted: { first: 1, last: 5, causes },
+    changes: [{ isExecuted: false }],
+  });
+  await follow([
+    [0, 2, 0],
+    [3, 5, 0],
+  ]);
+  expect(await audit(undefined, older)).toMatchObject({
+    finding: { kind: "uncertified" },
+    unexecuted: { last: 2 },
+  });
 });
 
 const LATER_LEVEL = NEWEST_FEATURE_LEVEL + 1;

@@ -16,7 +16,7 @@ import { entriesAt, stateOf } from "./state-entries.ts";
 
 const OCCASION = { caller: "a".repeat(32), origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
 const admission = { type: "anyone", names: { ["61".repeat(32)]: "Acme", ["62".repeat(32)]: "Idle" } };
-const genesis = { admission, parameters: { featureLevel: 7 } } as unknown as Genesis;
+const genesis = { admission, parameters: {} } as unknown as Genesis;
 const counters = defineService({
   name: "counters",
   initial: () => ({ counts: { a: 0, b: 0 } }),
@@ -110,6 +110,26 @@ test("a name is unknown only if neither a call nor an epoch has it", () => {
     'command "ad"',
     'entry "counts" "c"',
   ]);
+});
+
+test("a list continues the bridge's, and a name is unknown only if both parts lack it", async () => {
+  const shown: number[] = [];
+  const list = new CallList(
+    { since: 25_000, user: ["ada", "bob"] },
+    async ({ slot }) => void shown.push(slot),
+  );
+  const unknown = { filter: "user", name: "bob", message: "no bob" } as const;
+  await list.addBridged({ slot: 1 } as ListedCall);
+  list.continueAfter({ unknown: [unknown], conversions: [1], time: 10_000 });
+  expect(list.summary).toEqual({ unknown: [unknown], conversions: [1], time: 10_000 });
+
+  const service = counters.create();
+  list.onEpoch(epochOf(service));
+  expect(list.summary.unknown.map(({ name }) => name)).toEqual(["bob"]);
+  // This time shows that the bridge's last call ran before the period.
+  list.onCall({ slot: 2, time: 11_000, operation: Uint8Array.of(OperationKind.Query) } as ReplayedCall);
+  await list.showThrough(2);
+  expect(shown).toEqual([]);
 });
 
 test("a refused operation does not count as one of the organisation that it names", async () => {
