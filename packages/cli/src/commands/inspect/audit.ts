@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import type { ClusterDescription } from "@destiny/client/cluster-description";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -101,17 +102,22 @@ function identityOf(text: string): Digest {
   return toDigest(fromHex(text));
 }
 
-async function audit(folder: string, options: AuditOptions, bridged: BridgedCommand): Promise<void> {
+function trustOf(options: AuditOptions): {
+  cluster: Digest | undefined;
+  trusted: ClusterDescription | undefined;
+} {
   const isNamed = options.dir !== undefined || options.connect !== undefined;
   const named = isNamed ? findCluster(options) : undefined;
   const cluster = options.cluster ?? named?.cluster;
-  const trusted = named?.cluster === cluster ? named : undefined;
+  return { cluster, trusted: named?.cluster === cluster ? named : undefined };
+}
+
+async function audit(folder: string, options: AuditOptions, bridged: BridgedCommand): Promise<void> {
   const progress = new Progress();
   const start = performance.now();
   const report = await auditHistory({
     dir: folder,
-    cluster,
-    trusted,
+    ...trustOf(options),
     from: options.from,
     state: options.state,
     bridge: bridged.isGiven ? (state) => auditByBridge(bridged, state) : undefined,
