@@ -30,12 +30,14 @@ test("a founding records the level of a user's version from level 10", () => {
   expect(recorded({ service: KEY_VALUE })).toBeUndefined();
 });
 
-test.each([{ featureLevel: 8 }, { featureLevel: 11 }, { treeFrom: 64 }, { featureLevel: 9, storageLevel: 5 }])(
-  "a new cluster cannot have %j",
-  (parameters) => {
-    expect(() => plannedParameters("destiny", 3, { parameters })).toThrow("a new cluster");
-  },
-);
+test.each([
+  { featureLevel: 8 },
+  { featureLevel: 11 },
+  { treeFrom: 64 },
+  { featureLevel: 9, storageLevel: 5 },
+])("a new cluster cannot have %j", (parameters) => {
+  expect(() => plannedParameters("destiny", 3, { parameters })).toThrow("a new cluster");
+});
 
 test("a raise records that the running version is of level 9, and drops the parameters of that level", () => {
   expect(raised.parameters).toEqual({ ...plain, featureLevel: 10, versionLevel: 9 });
@@ -48,11 +50,11 @@ test("a new version has the level at which it comes into force", () => {
   const epochs = [
     upgraded(ninth, { service: second }),
     upgraded(upgraded(ninth, { service: second }), {}),
-    upgraded(ninth, { service: second, featureLevel: 10 }),
     upgraded(raised, { service: second }),
   ];
-  expect(epochs.map(({ parameters }) => parameters.versionLevel)).toEqual([undefined, 9, 10, 10]);
-  expect(epochs.map(({ parameters }) => versionLevelOf(parameters))).toEqual([9, 9, 10, 10]);
+  expect(epochs.map(({ parameters }) => parameters.versionLevel)).toEqual([undefined, 9, 10]);
+  expect(epochs.map(({ parameters }) => versionLevelOf(parameters))).toEqual([9, 9, 10]);
+  expect(() => upgraded(ninth, { service: second, featureLevel: 10 })).toThrow("one change cannot");
 });
 
 test("a restore gives level 10, and keeps the level of the version", () => {

@@ -21,11 +21,12 @@ export interface Upgrade {
 }
 
 /**
- * The configuration after an upgrade. Throws {@link ConfigurationError} for another service, and for a level
- * that is lower or unknown.
+ * The configuration after an upgrade. Throws {@link ConfigurationError} for another service, for a level
+ * that is lower or unknown, and for a raise together with a new version.
  */
 export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
   const { service } = wanted;
+  const running = current.service ?? service ?? null;
   const before = parametersOf(current).featureLevel;
   const { featureLevel = service === undefined ? NEWEST_FEATURE_LEVEL : before } = wanted;
   if (featureLevel > NEWEST_FEATURE_LEVEL) {
@@ -40,6 +41,12 @@ export function upgraded(current: Genesis, wanted: Upgrade): Genesis {
     throw new ConfigurationError(
       `the cluster runs the service "${current.service.name}", and cannot be upgraded to "${service.name}": ` +
         "name a version of the same service",
+    );
+  }
+  // The release before replays the slot that raises the level, and could not run a later version's conversion.
+  if (featureLevel > before && !isSameService(service ?? running, running)) {
+    throw new ConfigurationError(
+      "one change cannot raise the feature level and bring a new version: first run destiny upgrade without a version",
     );
   }
   const { programDigest: _, ...kept } = current;
