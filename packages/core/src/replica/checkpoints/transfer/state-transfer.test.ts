@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { ModelState, valuesOf } from "@destiny/testkit/state/model-state";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
@@ -239,6 +240,51 @@ test("as long as somebody has it, and sends of it, no newer one is aimed at", ()
   }
   stage.ticks(300); // Silence.
   expect(stage.transfer.progress?.seq).toBe(16);
+});
+
+test("a source that only shows that it has a state, which the others lack, holds the transfer for a limited time", () => {
+  const stage = new Stage(large);
+  stage.transfer.start();
+  const [opening, ...others] = stage.asked() as [Asked, ...Asked[]];
+  stage.answer(opening);
+  for (const asked of others) stage.decline(asked);
+  stage.newest = new ModelState(digestOf, 16, valuesOf(3, 5));
+  const isOpening = ({ to, request }: Asked): boolean =>
+    to === opening.to && isDeepStrictEqual(request.places, opening.request.places);
+  for (let tick = 0; tick < 100; tick += 1) {
+    expect(stage.transfer.progress?.seq).toBe(8);
+    for (const asked of stage.asked()) {
+      if (isOpening(asked)) stage.answer(asked, large);
+      else if (asked.to !== opening.to) stage.decline(asked);
+    }
+    stage.ticks(1);
+  }
+  expect(stage.transfer.progress?.seq).toBe(16);
+  for (const asked of stage.asked().filter(({ request }) => request.seq === 16)) stage.answer(asked);
+  stage.answerAll();
+  stage.expectInstalled(stage.newest);
+});
+
+test("a peer that declines every state does not keep a long transfer from ending", () => {
+  const stage = new Stage(large, 3);
+  const states = new Map([[large.seq, large]]);
+  stage.transfer.start();
+  const targets: number[] = [];
+  for (let tick = 1; tick <= 700; tick += 1) {
+    const asked = stage.asked();
+    for (const each of asked.filter(({ to }) => to === 1)) stage.decline(each);
+    const served = asked.find(({ to }) => to === 2);
+    // Only the root arrives, so every target outlasts the test.
+    if (served?.request.places.length === 1) stage.answer(served, states.get(served.request.seq));
+    if (tick % 100 === 50) {
+      stage.newest = new ModelState(digestOf, stage.newest.seq + 8, large.values);
+      states.set(stage.newest.seq, stage.newest);
+    }
+    const before = stage.transfer.progress?.seq;
+    stage.ticks(1);
+    if (stage.transfer.progress?.seq !== before) targets.push(tick);
+  }
+  expect(targets).toEqual([100, 300, 700]);
 });
 
 test("the timer runs while something is fetched, and only then", () => {

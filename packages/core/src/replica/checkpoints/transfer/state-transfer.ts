@@ -14,6 +14,12 @@ const LATE_TICKS_MAX = 200;
 const SLOW_TICKS = 15;
 /** Ticks without progress after which a newer state is fetched, even if a source has the current target. */
 const STUCK_TICKS = 50;
+/**
+ * Ticks after which a target that a peer has declined gives way to a newer state. Its remaining sources may be
+ * faulty, and send just enough to keep the transfer alive. The time doubles at each such switch, so that a transfer
+ * ends although a faulty peer declines every state.
+ */
+const DECLINED_TARGET_TICKS = 100;
 /** A source's word that its answer is on the way moves a deadline by this many ticks. */
 const ARRIVAL_TICKS = 100;
 
@@ -68,6 +74,9 @@ interface SentRequest {
 interface Target {
   readonly anchor: Anchor;
   readonly collecting: TreeCollecting;
+  /** The tick at which the transfer has turned to this state. */
+  readonly since: number;
+  isDeclined: boolean;
 }
 
 /**
@@ -85,6 +94,7 @@ export class StateTransfer {
   #lastTicket = 0;
   #currentTick = 0;
   #lastProgressTick = 0;
+  #declinedTargetTicks = DECLINED_TARGET_TICKS;
   #isTimerSet = false;
 
   constructor(options: StateTransferOptions) {
@@ -119,6 +129,7 @@ export class StateTransfer {
     const newest = this.#options.newest();
     if (this.active || newest === null || newest.seq <= this.#options.executed()) return;
     this.#sources = new Sources(this.#options.self, this.#options.n);
+    this.#declinedTargetTicks = DECLINED_TARGET_TICKS;
     this.#setTarget(newest);
     this.#advance();
   }
@@ -127,8 +138,10 @@ export class StateTransfer {
     const sent = this.#takeSentRequest(from, message);
     if (sent === null || this.#target === null) return;
     const { source, task } = sent;
-    if (message instanceof StateDeclined) this.#onDeclined(sent);
-    else {
+    if (message instanceof StateDeclined) {
+      this.#target.isDeclined = true;
+      this.#onDeclined(sent);
+    } else {
       const { culprit, next } = this.#target.collecting.take(task, message, from);
       if (culprit === null) this.#recordAnswer(sent);
       else {
@@ -185,7 +198,7 @@ export class StateTransfer {
       return this.#options.install(anchor, collecting);
     }
     this.#ask(collecting);
-    if (this.#sources.idle) this.#switchToNewerState(anchor);
+    this.#switchToNewerState(this.#target);
     if (this.#isTimerSet) return;
     this.#isTimerSet = true;
     this.#options.port.setTimer(this.#options.timer, this.#options.delay);
@@ -193,7 +206,7 @@ export class StateTransfer {
 
   #setTarget(anchor: Anchor): TreeCollecting {
     const collecting = this.#options.collect(anchor, this.#target?.collecting ?? null);
-    this.#target = { anchor, collecting };
+    this.#target = { anchor, collecting, since: this.#currentTick, isDeclined: false };
     this.#sentRequests.clear();
     this.#tasks.clear();
     this.#sources.reset();
@@ -201,11 +214,16 @@ export class StateTransfer {
     return collecting;
   }
 
-  /** Switches to a newer stable state, if there is one and no source has or delivers the current target. */
-  #switchToNewerState(anchor: Anchor): void {
+  /** Switches to a newer stable state, if there is one and the current target does not arrive. */
+  #switchToNewerState({ anchor, since, isDeclined }: Target): void {
     const newest = this.#options.newest();
     if (newest === null || newest.seq <= anchor.seq) return;
-    if (this.#sources.anyHasState && this.#currentTick - this.#lastProgressTick < STUCK_TICKS) return;
+    const isStuck = this.#currentTick - this.#lastProgressTick >= STUCK_TICKS;
+    const hasNoSource = this.#sources.idle && (isStuck || !this.#sources.anyHasState);
+    if (!hasNoSource) {
+      if (!isDeclined || this.#currentTick - since < this.#declinedTargetTicks) return;
+      this.#declinedTargetTicks *= 2;
+    }
     this.#ask(this.#setTarget(newest));
   }
 
