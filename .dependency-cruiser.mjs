@@ -8,7 +8,6 @@ import {
   nodeSubfolders,
   operatorFolderMayImport,
   packageMayImport,
-  releasedSeams,
   replicaPartMayImport,
   replicaSubfolders,
   runtimeFolderMayImport,
@@ -49,17 +48,6 @@ const insideGateway = gatewayFolders.map((name, index) => ({
   from: { path: `${GATEWAY}${name}/`, pathNot: TESTS },
   to: { path: GATEWAY, pathNot: `${GATEWAY}(${gatewayFolders.slice(0, index + 1).join("|")})/` },
 }));
-
-const seams = Object.entries(releasedSeams).map(([name, files]) => `/${name}/src/(${files.join("|")})\\.ts$`);
-const intoReleased = {
-  name: "released-only-through-seams",
-  comment:
-    "Code for earlier releases is reached only through the files in releasedSeams of tools/layers.mjs.",
-  severity: "error",
-  from: { pathNot: [TESTS, "/released/", ...seams] },
-  // The client's top folder of this name has public modules.
-  to: { path: "^(packages|lab)/.*/released/" },
-};
 
 /** The rules by which each subfolder imports only those before it, and none of the files beside it. */
 function orderOf(tree, root, folder, subfolders) {
@@ -114,7 +102,6 @@ export default {
     ...betweenPackages,
     ...insideCore,
     ...insideGateway,
-    intoReleased,
     {
       name: "gateway-folder-has-a-layer",
       comment: "A new folder of the gateway needs its place in gatewayFolders.",

@@ -143,9 +143,9 @@ export const nodeFolderMayImport = {
 
 /** The subfolders of the node's folders, lowest first. A subfolder imports only those before it, and none of the files beside it. */
 export const nodeSubfolders = {
-  store: ["checks", "file", "log", "state", "audit", "attachments", "released"],
+  store: ["checks", "file", "log", "state", "audit", "attachments"],
   transport: ["mesh", "clients"],
-  process: ["released", "facts", "gateway"],
+  process: ["facts", "gateway"],
   host: ["driver", "replay", "signer", "history", "export", "attachments", "epochs", "setup", "backfill"],
 };
 
@@ -187,13 +187,6 @@ export const operatorFolderMayImport = inOrder([
   "editing",
   "migrate",
 ]);
-
-/** The only files that may import a folder `released`. One entry for a whole package would join its layers in a circle. */
-export const releasedSeams = {
-  node: ["process/facts/ask-facts", "store/open-log"],
-  cli: ["install/choose-code"],
-  testkit: ["state/model-state"],
-};
 
 /** The client's folders and files, lowest first. Each imports only those before it. */
 const clientParts = [
