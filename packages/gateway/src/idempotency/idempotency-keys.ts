@@ -10,8 +10,6 @@ import { refuseRecentJournal } from "./key-journal.ts";
 import { KeyedCommands } from "./keyed-commands.ts";
 import { readKeyedRequest } from "./keyed-request.ts";
 
-export { DEFAULT_AGE_MILLIS };
-
 /** The log says at most once in this time that new keys are refused. */
 const WARNING_PERIOD_MILLIS = 60_000;
 

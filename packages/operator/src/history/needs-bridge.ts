@@ -1,10 +1,10 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { hashedCollectionIn } from "@destiny/core/replica/checkpoints/hashed-state";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { OlderDataError, refuseOlderData, runsOwnService } from "@destiny/node/genesis/older-data";
+import { hashedCollectionIn } from "@destiny/node/store/hashed-state";
 
 /** This version cannot load the code of an epoch that the bridge also executes. The bridge may be able to. */
 export class UnloadableCodeError extends ConfigurationError {}

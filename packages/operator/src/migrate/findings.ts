@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { hashedCollectionIn } from "@destiny/core/replica/checkpoints/hashed-state";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { readEpochs } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -20,6 +19,7 @@ import {
   type VersionRules,
   versionIn,
 } from "@destiny/node/genesis/older-data";
+import { hashedCollectionIn } from "@destiny/node/store/hashed-state";
 import { peekAtStore } from "@destiny/node/store/peek";
 import { describeService } from "@destiny/runtime/program/program";
 import { looksLikeExport, readExportFile } from "../export/export-file.ts";

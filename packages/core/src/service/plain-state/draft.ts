@@ -7,7 +7,7 @@ import { SIZE_STEPS } from "../values/work.ts";
 import type { Growth } from "./growth.ts";
 
 /** The name of the whole state for an observer. */
-export const ROOT_NAME = "";
+const ROOT_NAME = "";
 /** The cost of an access covers a name of this length. */
 const SHORT_NAME = 128;
 /** The cost of a change covers a text of this length. */

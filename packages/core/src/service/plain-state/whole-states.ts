@@ -53,7 +53,7 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
 }
 
 /** Copies a state. Throws a TypeError unless the state is a list or an object of plain data. */
-export function rootOf(state: unknown): Json & object {
+function rootOf(state: unknown): Json & object {
   const copy = ownedCopy(state, 0);
   if (typeof copy !== "object" || copy === null) throw new PlainDataError("a state is an object or a list");
   return copy;

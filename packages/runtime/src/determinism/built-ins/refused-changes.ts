@@ -9,11 +9,6 @@ const FROZEN_OBJECT =
 
 let count = 0;
 
-/** How many calls of a service have failed in this process because they tried to change a frozen object. */
-export function countRefusedChanges(): number {
-  return count;
-}
-
 /** Counts an error of a service if a frozen object caused it. Logs the 1st, 2nd, 4th such error and so on. */
 export function noteRefusedChange(error: unknown, log: HostLog): void {
   if (!(error instanceof TypeError && FROZEN_OBJECT.test(error.message))) return;

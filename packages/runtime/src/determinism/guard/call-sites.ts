@@ -24,7 +24,7 @@ export function isCalledFrom(files: Files, callee: Callee, skipped?: RegExp): bo
 }
 
 /** The frames below the running function `callee`. Undefined while a stack is being formatted. */
-export function callersOf(callee: Callee, count: number): NodeJS.CallSite[] | undefined {
+function callersOf(callee: Callee, count: number): NodeJS.CallSite[] | undefined {
   const { prepareStackTrace, stackTraceLimit } = Error;
   const hadFormatter = Object.hasOwn(Error, "prepareStackTrace");
   const trace: { stack?: NodeJS.CallSite[] | string } = {};
