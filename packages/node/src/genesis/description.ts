@@ -21,6 +21,9 @@ export function encodeDescription(next: Genesis): Uint8Array {
   return encodeJson(JSON.parse(JSON.stringify(json)));
 }
 
+/** Reads the description of the epoch after `running`. Throws {@link ConfigurationError}. */
+export type DescriptionReader = (bytes: Uint8Array, running: Genesis) => Genesis;
+
 /** Reads and checks a description. Throws {@link ConfigurationError}. */
 export function decodeDescription(bytes: Uint8Array): Genesis {
   const json = unlessMalformed(() => decodeJson(bytes)) as { readonly genesis?: unknown } | null;

@@ -247,7 +247,7 @@ export class ServiceVersions {
    */
   readonly convert = ({ description, serial }: Change, scheduled?: PendingCommands): Conversion => {
     const running = present(this.#runningEpoch ?? undefined, "an open epoch");
-    const next = decodeDescription(description);
+    const next = (this.#options.readNext ?? decodeDescription)(description, running.genesis);
     this.checkPrepared(next);
     const passed = this.isEdit(running.genesis, next) ? undefined : this.#passedVersions(running, next);
     this.#conversionFailure = null;

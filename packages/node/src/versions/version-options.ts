@@ -3,6 +3,7 @@ import type { Program } from "@destiny/runtime/program/program";
 import type { ProgramCode } from "@destiny/runtime/upgrades/approval/approved-code";
 import type { EditedPrograms } from "@destiny/runtime/upgrades/edits/edited-programs";
 import type { HostLog } from "@destiny/system/host-log";
+import type { DescriptionReader } from "../genesis/description.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 
 /** How a process runs the versions of its program. */
@@ -20,6 +21,8 @@ export interface ServiceVersionsOptions {
   readonly edits?: EditedPrograms | undefined;
   /** In a replay: the program of each epoch, which also converts the data of the epoch before. */
   readonly programOf?: ((epoch: Genesis) => Program) | undefined;
+  /** In a replay: reads a change's description, which may be of a later feature level. */
+  readonly readNext?: DescriptionReader | undefined;
   /** Gives a counted service its stack. If absent, a stack that cannot be enlarged is refused. */
   readonly prepareStack?: ((log: HostLog) => void) | undefined;
   /** Wraps each service that has code of a user, as `WatchedService` does. `inner` is that service without wrappers. */

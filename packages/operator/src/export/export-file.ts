@@ -105,12 +105,14 @@ async function* pacedChunks(
 }
 
 /** Throws `ConfigurationError` unless an export can get this name. Only an earlier export is replaced. */
-export function checkTarget(path: string): void {
+export function checkTarget(path: string, flag = "--out"): void {
   if (statSync(dirname(resolve(path)), { throwIfNoEntry: false })?.isDirectory() !== true)
-    throw new ConfigurationError(`${dirname(resolve(path))} is no folder: make it, or choose another --out`);
+    throw new ConfigurationError(
+      `${dirname(resolve(path))} is no folder: make it, or choose another ${flag}`,
+    );
   if (statSync(path, { throwIfNoEntry: false }) !== undefined && !looksLikeExport(path))
     throw new ConfigurationError(
-      `${path} exists and is no export, so it is not replaced: choose another --out`,
+      `${path} exists and is no export, so it is not replaced: choose another ${flag}`,
     );
 }
 
@@ -233,11 +235,16 @@ async function withWriteAdvice<T>(path: string, work: Promise<T>): Promise<T> {
   try {
     return await work;
   } catch (error) {
-    const isFull = ["ENOSPC", "EDQUOT"].includes(errorCodeOf(error));
-    throw new (isFull ? NoRoomError : ConfigurationError)(
-      `${path} cannot be written (${errorCodeOf(error)}): choose a folder that this user may write to, with room for the state`,
-    );
+    throw writeErrorOf(path, error);
   }
+}
+
+/** Says why an export cannot be written, with advice. */
+export function writeErrorOf(path: string, error: unknown): ConfigurationError {
+  const isFull = ["ENOSPC", "EDQUOT"].includes(errorCodeOf(error));
+  return new (isFull ? NoRoomError : ConfigurationError)(
+    `${path} cannot be written (${errorCodeOf(error)}): choose a folder that this user may write to, with room for the state`,
+  );
 }
 
 function errorCodeOf(error: unknown): string {

@@ -55,6 +55,11 @@ export function sectionBytesOf(names: readonly ObjectName[]): number {
   return names.reduce((sum, { size }) => sum + 1 + objectBytes(size), 0);
 }
 
+/** What these attachments add to an export that has none of them. */
+export function absentMarksOf(names: readonly ObjectName[]): Uint8Array {
+  return new Uint8Array(names.length).fill(ABSENT);
+}
+
 /** Appends these attachments. `lost` counts the absent ones that the cluster should still have. */
 export async function writeAttachments(
   names: readonly ObjectName[],

@@ -1,11 +1,13 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { createExecutionState } from "@destiny/core/replica/execution/execution-state";
+import { decodeJson, encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { type Claim, statementOf } from "@destiny/core/wire/claim";
@@ -39,13 +41,21 @@ import { Recorder } from "@destiny/node/host/history/recorder";
 import { encodeRecord } from "@destiny/node/host/history/records";
 import { checksumsOf } from "@destiny/node/host/replay/replay-check";
 import { executionOptionsOf } from "@destiny/node/host/setup/from-genesis";
+import { frameOf } from "@destiny/node/store/audit/frame";
 import { commandOf, Ledger } from "@destiny/testkit/cluster";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, onTestFinished, test } from "vitest";
+import { readExportFile } from "../export/export-file.ts";
 import type { InitialCluster } from "../init/init-cluster.ts";
+import { recordsIn } from "../mirror/history-feed.ts";
+import { MirrorReplay } from "../mirror/mirror-replay.ts";
+import { SavedState } from "../mirror/saved-state.ts";
+import type { Update } from "../mirror/update.ts";
 import { type AuditReport, auditHistory } from "./audit.ts";
+import { EpochKeys } from "./epoch-keys.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
 import { FollowedEpochs } from "./followed-epochs.ts";
+import { HistoryEpochs } from "./history-epochs.ts";
 import { PageWriter } from "./page-writer.ts";
 
 const KEY = openEd25519().keyFromSeed(new Uint8Array(32).fill(1));
@@ -122,8 +132,8 @@ function replicaOf(epoch: Genesis, saved?: Uint8Array[], { open, convert } = ser
   };
 }
 
-function changeTo(next: Genesis): ApprovedChange {
-  const description = encodeDescription({ ...next, identity: toHex(clusterOf(genesis)), epoch: 1 });
+function changeTo(next: Genesis, edit = (bytes: Uint8Array) => bytes): ApprovedChange {
+  const description = edit(encodeDescription({ ...next, identity: toHex(clusterOf(genesis)), epoch: 1 }));
   const change = { epoch: 1, serial: 1, description, required: [CLIENT] };
   const digest = digestOfChange(change, digestOf);
   const signature = KEY.sign(approvalStatement(preambleOf(genesis), digest));
@@ -347,4 +357,118 @@ test("a follower stores only true handovers, needs no old address later, and nam
 
   const foreign = new FollowedEpochs(dir, describeCluster(present(members[1], "members").genesis));
   await expect(PageWriter.open(dir, (last) => foreign.resume(last))).rejects.toThrow("another cluster");
+});
+
+test("an audit that ends with an epoch writes an export, from which another audit continues", async () => {
+  const state = join(dir, "state.export");
+  const auditInto = () => auditHistory({ dir, state, services: async () => services() });
+  for (const last of [2, 5]) {
+    await follow([[0, last, 1]]);
+    expect(await auditInto()).toMatchObject({ finding: null, holdsThrough: last, state: null });
+    expect(existsSync(state)).toBe(false);
+  }
+  await follow([[0, 3, 0]]);
+  expect(await auditInto()).toMatchObject({ finding: null, later: null, state });
+  expect(await readExportFile(state)).toMatchObject({ epoch: 1, slot: 3, state: handover.state });
+  const written = readFileSync(state);
+  await follow(WHOLE);
+  writeFileSync(state, written);
+  expect(await audit(state)).toMatchObject({ finding: null, after: 3, holdsThrough: 5, commands: 2 });
+  await expect(
+    auditHistory({ dir, state: join(dir, FILE), services: async () => services() }),
+  ).rejects.toThrow("is no export, so it is not replaced: choose another --state");
+});
+
+const LATER_LEVEL = NEWEST_FEATURE_LEVEL + 1;
+
+/** A description as a later version may write it. */
+function withLaterLevel(bytes: Uint8Array): Uint8Array {
+  const { client, genesis: next } = decodeJson(bytes) as Record<string, Record<string, Json>>;
+  return encodeJson({
+    client: { ...client, featureLevel: LATER_LEVEL, unknown: true },
+    genesis: { ...next, format: 99, parameters: { featureLevel: LATER_LEVEL, unknown: 1 }, unknown: [] },
+  });
+}
+
+/** Records a raise in slot 3, and a record of an unknown kind in slot 4. */
+async function recordRaise(): Promise<{ raise: Handover; root: number }> {
+  const recorded = [...slots];
+  onTestFinished(() => void Object.assign(slots, recorded));
+  const approved = changeTo(present(members[1], "members").genesis, withLaterLevel);
+  const execute = replicaOf(genesis);
+  execute(1, { client: CLIENT, timestamp: 1, operations: [commandOf("a")] });
+  execute(2, { client: CLIENT, timestamp: 2, operations: [encodeChange(approved)] });
+  const { tree } = execute(3, readyFields(CLIENT, { epoch: 1, serial: 1, change: approved.digest }));
+  slots[4] = Buffer.concat(frameOf(Uint8Array.of(4, 0, 0, 0, 0, 0, 200)));
+  return {
+    raise: await signed({ slot: 3, state: present(tree.digest, "a digest"), approved }),
+    root: tree.id,
+  };
+}
+
+test("an audit ends before a later feature level, whose keys count, and writes the handover's state", async () => {
+  const { raise, root } = await recordRaise();
+  const state = join(dir, "state.export");
+  const auditInto = (given = services()) => auditHistory({ dir, state, services: async () => given });
+  await follow(WHOLE, raise);
+  saveHandover(dir, 2, Uint8Array.of(1, 2, 3));
+  expect(await auditInto()).toMatchObject({
+    finding: null,
+    holdsThrough: 3,
+    commands: 2,
+    later: { epoch: 1, featureLevel: LATER_LEVEL, after: 3 },
+    state,
+  });
+  const header = {
+    identity: identityOf(genesis),
+    handovers: [encodeHandover(raise)],
+    anchor: null,
+    word: null,
+  };
+  const chunks = exportChunks({ ...header, slot: 3, state: raise.state }, { nodes, root });
+  expect(readFileSync(state)).toEqual(Buffer.concat([...chunks]));
+
+  await follow(WHOLE, raise);
+  expect(await auditInto(services("otherwise"))).toMatchObject({
+    finding: { slot: 3 },
+    later: null,
+    state: null,
+  });
+  await follow([[0, 4, 0]], raise);
+  expect((await auditInto()).finding).toMatchObject({ kind: "uncertified" });
+  await follow([[0, 2, 0]], raise);
+  expect(await auditInto()).toMatchObject({ finding: null, holdsThrough: 2, later: null, state: null });
+});
+
+test("a mirror writes the slot that raises the level, saves the handover's state, and ends", async () => {
+  const { raise } = await recordRaise();
+  await follow(WHOLE, raise);
+  const epochs = new HistoryEpochs(identityOf(genesis));
+  await epochs.read(dir);
+  const records = [1, 2, 3].flatMap((slot) => recordsIn(Buffer.from(present(slots[slot], "a slot")), slot));
+  const written: number[] = [];
+  const saved = new SavedState(dir, () => true);
+  const keys = new EpochKeys(epochs);
+  const view = () => ({ form: "collections", collections: new Map() });
+  const replay = new MirrorReplay({
+    epochs,
+    keys,
+    nodes: saved,
+    start: null,
+    isPartitioned: false,
+    services: { ...services(), current: { state: { view } } as never },
+    writer: { write: async ({ slot }: Update) => void written.push(slot) } as never,
+    feed: {
+      async *slotsAfter() {
+        yield { records, through: 3 };
+      },
+    } as never,
+  });
+  expect(await replay.run(5, Number.POSITIVE_INFINITY)).toBe("done");
+  await Promise.all([keys.close(), saved.close()]);
+  expect(written).toEqual([0, 3]);
+  const reopened = new SavedState(dir, () => true);
+  expect(reopened.checkpoint).toMatchObject({ epoch: 1, slot: 3, opensEpoch: true });
+  await reopened.close();
+  expect(recordsIn(Buffer.concat(slots.slice(3)), 3).map(({ seq }) => seq)).toEqual([3, 3]);
 });

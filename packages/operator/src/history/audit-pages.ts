@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { handoverFile } from "@destiny/node/configuration/chain-files";
-import { decodeRecord, type HistoryRecord } from "@destiny/node/host/history/records";
+import { decodeRecord, type HistoryRecord, slotOfRecord } from "@destiny/node/host/history/records";
 import type { EpochKeys } from "./epoch-keys.ts";
 import type { EpochReplay } from "./epoch-replay.ts";
 import { executeRecords } from "./execute-records.ts";
@@ -32,7 +32,7 @@ export interface AuditPagesOptions {
   readonly onProgress?: ((progress: AuditProgress) => void) | undefined;
 }
 
-/** Verifies and executes the pages in a follower's folder, up to the first finding. */
+/** Verifies and executes the pages in a follower's folder, up to the first finding or a later feature level. */
 export async function auditPages(
   options: AuditPagesOptions,
 ): Promise<AuditProgress & { readonly finding: Finding | null }> {
@@ -54,11 +54,11 @@ export async function auditPages(
     for (const page of new PageReader(dir, after + 1).pages()) {
       handoverFinding ??= await epochs.read(dir); // A running follower adds handovers.
       await checkCertificate(page, options);
-      const places = page.records.map(({ file, offset, length }) => ({ file, offset, length }));
-      await executeRecords(options, page.records.map(decodeStoredRecord), page.to.slot - 1, places);
-      holdsThrough = Math.max(0, page.to.slot - 1);
+      holdsThrough = await executePage(page, options);
       certificates += 1;
       onProgress?.(progress());
+      // What follows is for a later version to judge, also the later handovers.
+      if (options.replay.hasReachedLaterLevel) return { ...progress(), finding: null };
       await setImmediate(); // Lets a signal arrive.
       signal?.throwIfAborted();
     }
@@ -73,6 +73,18 @@ export async function auditPages(
   }
 }
 
+/** Returns the last slot that the page completes and this version can execute. */
+async function executePage(page: ReadPage, options: AuditPagesOptions): Promise<SequenceNumber> {
+  const last = options.epochs.lastExecutable;
+  const isLater = ({ body }: StoredRecord): boolean =>
+    (unlessMalformed(() => slotOfRecord(body)) ?? 0) > last;
+  const records = page.records.filter((record) => !isLater(record));
+  const places = records.map(({ file, offset, length }) => ({ file, offset, length }));
+  const through = Math.min(page.to.slot - 1, last);
+  await executeRecords(options, records.map(decodeStoredRecord), through, places);
+  return Math.max(0, through);
+}
+
 /**
  * Chooses the finding to report. An invalid handover (`handoverFinding`) makes the next epoch's pages look
  * uncertified, or its own file look missing, so it is reported in place of such a finding.
@@ -84,11 +96,12 @@ function chooseFinding(finding: Finding, handoverFinding: Finding | null): Findi
 
 async function checkCertificate(page: ReadPage, { epochs, keys }: AuditPagesOptions): Promise<void> {
   if (await keys.isCertified(page)) return;
+  const newest = epochs.handovers.length;
   const message =
     epochs.vouchersOf(page).length === 0
-      ? `client.json says that epoch ${epochs.all.length - 1} has ended before this page does: retired keys have signed the page, or ${handoverFile(epochs.all.length)} is missing.`
+      ? `client.json says that epoch ${newest} has ended before this page does: retired keys have signed the page, or ${handoverFile(newest + 1)} is missing.`
       : "The checksums of this page match, but no epoch that may vouch for its slots has signed it: the page was changed on purpose, " +
-        `or is of another cluster, or ${handoverFile(epochs.all.length)} is missing.`;
+        `or is of another cluster, or ${handoverFile(newest + 1)} is missing.`;
   throw new FindingError({ kind: "uncertified", message, ...page.place, slot: page.from.slot });
 }
 

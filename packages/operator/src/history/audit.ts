@@ -10,6 +10,8 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { GenesisRecord } from "@destiny/node/host/history/records";
 import { keptFile, keptNamesOf } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { CarriedCode } from "../export/carried-code.ts";
+import { checkTarget } from "../export/export-file.ts";
+import { saveHandedOverState } from "../export/handed-over-state.ts";
 import { type AuditPagesOptions, type AuditProgress, auditPages } from "./audit-pages.ts";
 import { type AuditedChange, type AuditedVersion, changesOf, versionsIn } from "./audited-changes.ts";
 import { readBeginning } from "./beginning.ts";
@@ -18,6 +20,7 @@ import { type AuditedServices, EpochReplay } from "./epoch-replay.ts";
 import { loadExportedStart, slotsBeforeHistory } from "./exported-start.ts";
 import { type Finding, FindingError } from "./finding.ts";
 import { HistoryEpochs } from "./history-epochs.ts";
+import type { LaterEpoch } from "./later-level.ts";
 import { fileNumbersIn, HEAD_FILE } from "./page-files.ts";
 import type { ReplayObserver } from "./replay-observer.ts";
 import { ScratchNodes } from "./scratch-nodes.ts";
@@ -37,6 +40,8 @@ export interface AuditOptions extends Pick<AuditPagesOptions, "dir" | "signal" |
   readonly services: (first: Genesis) => Promise<AuditedServices>;
   /** The path of an export. The audit then takes that state as given, and executes the later slots. */
   readonly from?: string | undefined;
+  /** The path for an export of the state with which the audit ends, if a handover vouches for that state. */
+  readonly state?: string | undefined;
   readonly observer?: ReplayObserver | undefined;
   readonly log?: ((line: string) => void) | undefined;
 }
@@ -59,6 +64,10 @@ export interface AuditReport extends AuditProgress {
   readonly changes: readonly AuditedChange[];
   /** The versions of the service that the audit has run, oldest first. */
   readonly versions: readonly AuditedVersion[];
+  /** The epoch before which the audit has ended, because this version lacks its feature level. */
+  readonly later: LaterEpoch | null;
+  /** The path of the export that the audit has written. */
+  readonly state: string | null;
   readonly finding: Finding | null;
 }
 
@@ -67,6 +76,8 @@ const EMPTY_REPORT: Omit<AuditReport, "finding"> = {
   after: 0,
   changes: [],
   versions: [],
+  later: null,
+  state: null,
   holdsThrough: 0,
   stateThrough: 0,
   commands: 0,
@@ -85,6 +96,7 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   const isFolder = statSync(dir, { throwIfNoEntry: false })?.isDirectory() === true;
   if (!(isFolder && (existsSync(join(dir, HEAD_FILE)) || fileNumbersIn(dir).length > 0)))
     throw new ConfigurationError(`${dir} has no history: name the folder that a follower has written`);
+  if (options.state !== undefined) checkTarget(options.state, "--state");
   let beginning: GenesisRecord;
   try {
     beginning = readBeginning(dir, options.cluster);
@@ -99,7 +111,8 @@ export async function auditHistory(options: AuditOptions): Promise<AuditReport> 
   // An audit from the genesis goes on despite an invalid handover, to verify the slots before it, and
   // `auditPages` reports the handover. An audit from an export stops here.
   const finding = await epochs.read(dir);
-  if (finding !== null && options.from !== undefined) return { ...EMPTY_REPORT, cluster, finding };
+  if (finding !== null && options.from !== undefined && epochs.later === null)
+    return { ...EMPTY_REPORT, cluster, finding };
   const changed = findChangedCode(dir, epochs);
   if (changed !== null) return { ...EMPTY_REPORT, cluster, finding: changed };
   return { cluster, ...(await executeHistory(epochs, beginning, options)) };
@@ -140,11 +153,32 @@ async function executeHistory(
       );
     }
     const changes = changesOf(epochs, (ended) => ended >= first && ended < replay.unfinished);
-    const versions = versionsIn(epochs, { first, last: replay.epoch, after });
-    return { ...found, holdsThrough: Math.max(found.holdsThrough, after), after, changes, versions };
+    const versions = versionsIn(epochs, {
+      first,
+      last: Math.min(replay.epoch, epochs.all.length - 1),
+      after,
+    });
+    const holdsThrough = Math.max(found.holdsThrough, after);
+    const later = replay.hasReachedLaterLevel ? epochs.later : null;
+    const state = found.finding === null ? saveState(options.state, { epochs, replay, nodes }) : null;
+    return { ...found, holdsThrough, after, changes, versions, later, state };
   } finally {
     await Promise.all([keys.close(), nodes.close()]);
   }
+}
+
+/** Returns the path, if there is one and a handover vouches for the replay's state. */
+function saveState(
+  path: string | undefined,
+  { epochs, replay, nodes }: { epochs: HistoryEpochs; replay: EpochReplay; nodes: ScratchNodes },
+): string | null {
+  const root = replay.handedOverRoot;
+  const handover = epochs.handovers[replay.unfinished - 1];
+  if (path === undefined || root === null || handover === undefined) return null;
+  const { slot, state } = handover;
+  const handovers = epochs.encodedHandovers.slice(0, replay.unfinished);
+  saveHandedOverState(path, { identity: epochs.identity, handovers, slot, state }, { nodes, root });
+  return path;
 }
 
 function checkBeginsEmpty(epochs: HistoryEpochs): void {

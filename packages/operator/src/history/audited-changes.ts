@@ -59,29 +59,31 @@ export function versionsIn(
 }
 
 /**
- * Describes each change of epoch that the handovers prove. `isExecuted` tells whether the audit has executed
- * the end of the epoch with a given number.
+ * Describes each change of epoch that the handovers prove, before any of a later feature level. `isExecuted`
+ * tells whether the audit has executed the end of the epoch with a given number.
  */
 export function changesOf(epochs: HistoryEpochs, isExecuted: (ended: number) => boolean): AuditedChange[] {
-  return epochs.handovers.map(({ slot, approved: { change, approvals } }, ended) => {
-    const next = epochs.at(ended + 1);
-    const before = ended === 0 ? withAddressesOf(next, epochs.at(0)) : epochs.at(ended);
-    const { keys, threshold } = administratorsOf(before);
-    const signers = new Set(approvals.filter(({ valid }) => valid === true).map(({ key }) => toHex(key)));
-    const { epoch, serial } = change;
-    const proposal = { cluster: toHex(clusterOf(next)), epoch, serial, next, approvals: [] };
-    return {
-      epoch,
-      after: slot,
-      difference: describeDifference(before, { ...proposal, required: change.required.map(toHex) }).map(
-        (line) => line.replace(MADE_UP_ADDRESS, ""),
-      ),
-      approvedBy: keys.filter((key) => signers.has(key)),
-      administrators: keys.length,
-      threshold,
-      isExecuted: isExecuted(ended),
-    };
-  });
+  return epochs.handovers
+    .slice(0, epochs.all.length - 1)
+    .map(({ slot, approved: { change, approvals } }, ended) => {
+      const next = epochs.at(ended + 1);
+      const before = ended === 0 ? withAddressesOf(next, epochs.at(0)) : epochs.at(ended);
+      const { keys, threshold } = administratorsOf(before);
+      const signers = new Set(approvals.filter(({ valid }) => valid === true).map(({ key }) => toHex(key)));
+      const { epoch, serial } = change;
+      const proposal = { cluster: toHex(clusterOf(next)), epoch, serial, next, approvals: [] };
+      return {
+        epoch,
+        after: slot,
+        difference: describeDifference(before, { ...proposal, required: change.required.map(toHex) }).map(
+          (line) => line.replace(MADE_UP_ADDRESS, ""),
+        ),
+        approvedBy: keys.filter((key) => signers.has(key)),
+        administrators: keys.length,
+        threshold,
+        isExecuted: isExecuted(ended),
+      };
+    });
 }
 
 /**

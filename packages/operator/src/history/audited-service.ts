@@ -1,6 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { isPreparedAt } from "@destiny/core/service/interface/service-rules";
-import { decodeDescription } from "@destiny/node/genesis/description";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { requestStack } from "@destiny/runtime/execution/stack-check";
@@ -9,11 +8,15 @@ import { keptNameOf } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { CarriedCode, type CodePlaces } from "../export/carried-code.ts";
 import { type CodeChoice, EpochPrograms } from "./epoch-programs.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
+import { isLaterLevel, readNextEpoch } from "./later-level.ts";
 
 export type { CodeChoice };
 
 const EDITED =
   "the code has changed without a new version, as under destiny dev, and a replay does not repeat what such an edit does to the data: give --from a later export";
+
+const LATER_UPGRADE =
+  "one change brings a later feature level and a new version of the service, whose conversion this version of Destiny may run differently: give --from a later export to a newer Destiny";
 
 interface AuditedCodeOptions extends CodeChoice, CodePlaces {
   /** Whether the caller shows computed entries. Only the next checkpoint would reveal that other code has written them. */
@@ -38,7 +41,7 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
     },
     async prepareChange({ description }) {
       if (!(running && isPreparedAt(parametersOf(running).featureLevel))) return true;
-      const pending = decodeDescription(description);
+      const pending = readNextEpoch(description, running);
       if (keptNameOf(running) === keptNameOf(pending) || programs.doubtOf(pending) === null) return true;
       await options.fetchPrepared?.(pending);
       if (new CarriedCode(options).of(pending) === undefined) return false;
@@ -53,6 +56,7 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
       const programOf = isInstance(program) ? undefined : programs.of;
       versions ??= new ServiceVersions(program, {
         programOf,
+        readNext: readNextEpoch,
         prepareStack: requestStack,
         log: (_, event) => options.log(event),
       });
@@ -61,19 +65,26 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
       return versions.open(genesis);
     },
     lacks({ description }) {
-      next = decodeDescription(description);
+      next = readNextEpoch(description, present(running, "an open epoch"));
       if (running && keptNameOf(running) === keptNameOf(next)) return false;
       return programs.doubtOf(next) !== null;
     },
     convert(change, scheduled) {
-      next = decodeDescription(change.description);
+      next = readNextEpoch(change.description, present(running, "an open epoch"));
       return present(versions, "an open epoch").convert(change, scheduled);
     },
     doubt() {
       if (running && next && isEdit(running, next)) return EDITED;
+      if (running && next && isLaterUpgrade(running, next)) return LATER_UPGRADE;
       return (running && programs.doubtOf(running)) ?? (next && programs.doubtOf(next)) ?? null;
     },
   };
+}
+
+function isLaterUpgrade(epoch: Genesis, next: Genesis): boolean {
+  return (
+    isLaterLevel(next.parameters.featureLevel) && !isSameService(epoch.service ?? null, next.service ?? null)
+  );
 }
 
 function isEdit(epoch: Genesis, next: Genesis): boolean {

@@ -1,12 +1,14 @@
 import { ProofVerifier } from "@destiny/client/proof-verifier";
+import { present } from "@destiny/core/kernel/invariant";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import type { Check } from "@destiny/core/wire/check";
-import { lastingOf } from "@destiny/core/wire/statement";
 import type { Verdicts } from "@destiny/core/wire/verdicts";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
+import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
+import { openScheme } from "@destiny/crypto/certificates/keys";
+import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
-import { preambleOf } from "@destiny/node/genesis/genesis";
 import { encodeSpan } from "@destiny/node/host/history/questions";
 import { type KeysAndVerifier, openVerifier } from "@destiny/node/host/setup/from-genesis";
 import type { HistoryEpochs } from "./history-epochs.ts";
@@ -21,6 +23,7 @@ export class EpochKeys {
   readonly #backend: BlsBackend;
   readonly #signatures = new SignatureVerifier();
   readonly #verifiersByEpoch = new Map<number, KeysAndVerifier>();
+  readonly #schemesByEpoch = new Map<number, CertificateScheme>();
 
   /** `log` gets a warning if verification will be slow. */
   constructor(epochs: HistoryEpochs, log: (line: string) => void = () => undefined) {
@@ -32,8 +35,7 @@ export class EpochKeys {
   /** Whether f + 1 members of an epoch that may vouch for the page have signed it. */
   isCertified(page: Page): Promise<boolean> {
     return this.#epochs.isVouched(page, async (epoch) => {
-      const { pi } = await this.#open(epoch);
-      const proofs = new ProofVerifier(pi, lastingOf(preambleOf(this.#epochs.at(epoch))));
+      const proofs = new ProofVerifier(await this.#schemeOf(epoch), this.#epochs.keysOf(epoch));
       return proofs.isRead(ReadTopic.History, { ...page, question: encodeSpan(page) });
     });
   }
@@ -46,6 +48,16 @@ export class EpochKeys {
 
   async close(): Promise<void> {
     await this.#backend.close();
+  }
+
+  async #schemeOf(epoch: number): Promise<CertificateScheme> {
+    const { replyScheme, handoverScheme } = this.#epochs.keysOf(epoch);
+    const keys = present(replyScheme.kind === "plain" ? handoverScheme : replyScheme, "keys for replies");
+    const scheme =
+      this.#schemesByEpoch.get(epoch) ??
+      (await openScheme(this.#backend, new CheckQueue(this.#backend), keys));
+    this.#schemesByEpoch.set(epoch, scheme);
+    return scheme;
   }
 
   async #open(epoch: number): Promise<KeysAndVerifier> {

@@ -6,12 +6,14 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { handoverFile } from "@destiny/node/configuration/chain-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { HistoryRecord } from "@destiny/node/host/history/records";
+import { clientChangesAfter } from "@destiny/node/host/setup/client-changes";
 import { executionOptionsOf } from "@destiny/node/host/setup/from-genesis";
 import { identitiesWithoutSigner } from "@destiny/node/host/setup/subsystems";
 import type { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { refuseAfterOverflow } from "@destiny/runtime/execution/stack-check";
 import { type Finding, MissingCodeError } from "./finding.ts";
 import type { HistoryEpochs } from "./history-epochs.ts";
+import { readNextEpoch } from "./later-level.ts";
 import { Replay, type ReplayOptions } from "./replay.ts";
 import type { ReplayNodes } from "./replay-nodes.ts";
 import { CallEffects, type ReplayedEpoch, type ReplayObserver, type SavedStart } from "./replay-observer.ts";
@@ -48,6 +50,8 @@ export class EpochReplay {
   readonly #options: EpochReplayOptions;
   #epoch: number;
   #hasEnded = false;
+  /** The root of the last state for which a handover vouches. */
+  #firstRoot: number | null;
   /** The digest of the last change that needs no further code. */
   #loadedChange: string | undefined;
   #effects: CallEffects | undefined;
@@ -58,6 +62,7 @@ export class EpochReplay {
     this.#options = options;
     this.#epoch = options.start?.epoch ?? 0;
     this.after = options.start?.slot ?? 0;
+    this.#firstRoot = options.start?.opensEpoch ? options.start.rootId : null;
     this.observer = options.observer;
     this.#slots = { running: this.after, told: this.after, certified: this.after };
     const opened = this.#open(this.after);
@@ -73,6 +78,17 @@ export class EpochReplay {
   /** The first epoch whose end has not been compared with its handover. */
   get unfinished(): number {
     return this.#epoch + Number(this.#hasEnded);
+  }
+
+  /** Whether the replay has the state with which an epoch of a later feature level begins. */
+  get hasReachedLaterLevel(): boolean {
+    return this.unfinished === this.#options.epochs.later?.epoch;
+  }
+
+  /** The tree with which the epoch {@link unfinished} begins, if the replay has executed no slot of that epoch. */
+  get handedOverRoot(): number | null {
+    const { slot } = this.#options.epochs.handovers[this.unfinished - 1] ?? {};
+    return slot === this.#slots.running ? this.#firstRoot : null;
   }
 
   /** Loads the code of the known epochs. The history is certified up to the slot `through`. */
@@ -131,6 +147,7 @@ export class EpochReplay {
       const difference = this.#compareEndWithHandover();
       if (difference !== null) return difference;
       this.#hasEnded = true;
+      this.#firstRoot = this.replay.rootId;
       // Only the next epoch's version can read the converted state.
       if (this.observer !== undefined) this.#enterNextEpoch();
     }
@@ -234,7 +251,12 @@ export function openEpoch(
   const service = services.open(genesis);
   const { state } = services.current ?? service;
   return {
-    options: { ...executionOptionsOf(genesis), identities: identitiesWithoutSigner(genesis), service },
+    options: {
+      ...executionOptionsOf(genesis),
+      clientChangeOf: clientChangesAfter(genesis, readNextEpoch),
+      identities: identitiesWithoutSigner(genesis),
+      service,
+    },
     epoch: { number: genesis.epoch ?? 0, genesis, after, service, view: () => state.view?.() },
   };
 }

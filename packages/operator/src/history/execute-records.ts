@@ -17,8 +17,8 @@ interface ReplayParts {
 }
 
 /**
- * Checks the clients' signatures in the records of a certified page, and executes those after the replay's
- * start. `through` is the last slot that the page completes, and `places` has the place of each record.
+ * Checks the clients' signatures in the executable records of a certified page, and executes those after the replay's
+ * start. `through` is the last slot that they complete, and `places` has the place of each record.
  * @throws FindingError at a difference, and ConfigurationError if the code of an epoch is missing or not allowed
  */
 export async function executeRecords(

@@ -10,7 +10,6 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { saveHandover } from "@destiny/node/configuration/chain-files";
-import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { encodeSpan, lastSlotIn } from "@destiny/node/host/history/questions";
 import { readBeginning } from "./beginning.ts";
@@ -47,7 +46,7 @@ export class FollowedEpochs {
     return this.#epochs?.description ?? this.#givenDescription;
   }
 
-  /** The configuration of each known epoch. */
+  /** The configuration of each known epoch whose feature level this version has. */
   get all(): readonly Genesis[] {
     return this.#epochs?.all ?? [];
   }
@@ -134,12 +133,12 @@ export class FollowedEpochs {
     const first = this.firstSlot();
     if (slot < first) return `This cluster has recorded its history only from slot ${first} on.`;
     const epoch = this.#epochs.epochOf(slot);
-    const then = this.#epochs.at(epoch);
-    const now = this.#epochs.at(this.#newestEpoch);
-    const keys = new Set(then.replicas.map(({ hostKey }) => hostKey));
-    const newcomers = now.replicas.filter(({ hostKey }) => !keys.has(hostKey)).length;
+    const then = this.#epochs.keysOf(epoch);
+    const now = this.#epochs.keysOf(this.#newestEpoch);
+    const machines = new Set(then.replicas.map(({ fingerprint }) => fingerprint));
+    const newcomers = now.replicas.filter(({ fingerprint }) => !machines.has(fingerprint)).length;
     if (newcomers === 0) return null;
-    const { n, oneCorrect } = faultsOfGenesis(now);
+    const { n, oneCorrect } = now.faults;
     return (
       `Slot ${slot} is of epoch ${epoch}, and the cluster is in epoch ${this.#newestEpoch}. Since then ${newcomers} of its ${n} members ` +
       `${newcomers === 1 ? "has" : "have"} joined or got new keys. A new machine fetches only the last slots before it joins, and ${oneCorrect} members must have each page.`

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import { mayVouch } from "@destiny/client/epochs/vouching";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -8,33 +9,54 @@ import { toHex } from "@destiny/core/wire/hex";
 import type { Handover } from "@destiny/core/wire/members/handover";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { handoverFile, readHandover } from "@destiny/node/configuration/chain-files";
+import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { genesisOfIdentity, VerifiedEpochs } from "@destiny/node/genesis/verified-epochs";
+import { genesisOfIdentity } from "@destiny/node/genesis/verified-epochs";
 import { lastSlotIn, type Span } from "@destiny/node/host/history/questions";
 import type { Finding } from "./finding.ts";
+import { isLaterLevel, type LaterEpoch, readNextEpoch } from "./later-level.ts";
 
 /** The epochs of a history: the genesis, and the epoch that each verified handover begins. */
 export class HistoryEpochs {
-  readonly #chain: VerifiedEpochs;
+  /** The bytes whose digest is the cluster's identity. */
+  readonly identity: Uint8Array;
+  readonly #chain: EpochChain;
+  readonly #configurations: Genesis[];
   readonly #trusted: ClusterDescription | undefined;
   /** The epoch that has signed the last page. */
   #lastSigningEpoch = 0;
 
-  /**
-   * `identity` has the bytes whose digest is the cluster's identity. `trusted` is the user's `client.json`,
-   * which may know of epochs that the history lacks.
-   */
+  /** `trusted` is the user's `client.json`, which may know of epochs that the history lacks. */
   constructor(identity: Uint8Array, trusted?: ClusterDescription) {
-    this.#chain = new VerifiedEpochs(
-      { ...genesisOfIdentity(identity), identity: toHex(digestOf(identity)) },
-      trusted,
-    );
+    const genesis = { ...genesisOfIdentity(identity), identity: toHex(digestOf(identity)) };
+    this.identity = identity;
+    this.#chain = new EpochChain(describeCluster(genesis), trusted);
+    this.#configurations = [genesis];
     this.#trusted = trusted;
   }
 
-  /** The configuration of each epoch. */
+  /** The configuration of each epoch before {@link later}. Throws `ConfigurationError` if one is invalid. */
   get all(): readonly Genesis[] {
-    return this.#chain.all;
+    const last = this.later?.epoch ?? this.handovers.length + 1;
+    return Array.from({ length: last }, (_, epoch) => this.at(epoch));
+  }
+
+  /** The first epoch of a feature level that this version lacks. From there on, only keys are read. */
+  get later(): LaterEpoch | null {
+    const ended = this.handovers.findIndex((_, at) => isLaterLevel(this.keysOf(at + 1).featureLevel));
+    if (ended < 0) return null;
+    const { featureLevel = 0, slotsBefore = 0 } = this.keysOf(ended + 1);
+    return { epoch: ended + 1, featureLevel, after: slotsBefore };
+  }
+
+  /** The last slot that this version can execute. */
+  get lastExecutable(): SequenceNumber {
+    return this.later?.after ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** The encoded {@link handovers}. */
+  get encodedHandovers(): readonly Uint8Array[] {
+    return this.#chain.handovers;
   }
 
   /**
@@ -54,8 +76,19 @@ export class HistoryEpochs {
     return trusted !== undefined && (trusted.epoch ?? 0) >= this.#chain.epoch ? trusted : this.#chain.current;
   }
 
+  /** The configuration of an epoch. For {@link later}, it has only what this version knows. */
   at(epoch: number): Genesis {
-    return present(this.all[epoch], "a known epoch");
+    const known = this.#configurations;
+    for (const { approved, slot, state } of this.handovers.slice(known.length - 1, epoch)) {
+      const next = readNextEpoch(approved.change.description, present(known.at(-1), "a genesis"));
+      known.push({ ...next, start: { slot, state: toHex(state) } });
+    }
+    return present(known[epoch], "a known epoch");
+  }
+
+  /** What clients know of an epoch of any feature level. */
+  keysOf(epoch: number): ClusterDescription {
+    return present(this.#chain.describe(epoch), "a known epoch");
   }
 
   /** The epoch that has ordered a slot, as far as the handovers tell. */
@@ -79,7 +112,7 @@ export class HistoryEpochs {
    */
   async read(dir: string): Promise<Finding | null> {
     for (;;) {
-      const next = this.all.length;
+      const next = this.handovers.length + 1;
       const file = handoverFile(next);
       const hasLater = existsSync(join(dir, handoverFile(next + 1)));
       const bytes = readHandover(dir, next);
@@ -106,7 +139,9 @@ export class HistoryEpochs {
   /** The history's epochs whose keys may certify the page with this span. */
   vouchersOf(span: Span): number[] {
     const last = lastSlotIn(span);
-    return [...this.all.keys()].filter((epoch) => mayVouch(this.description, epoch, last));
+    return [...this.handovers.keys(), this.handovers.length].filter((epoch) =>
+      mayVouch(this.description, epoch, last),
+    );
   }
 
   async #addStoredHandover(bytes: Uint8Array | "damaged"): Promise<Finding | null> {
@@ -115,7 +150,7 @@ export class HistoryEpochs {
     if (reason === null) return null;
     return {
       kind: "handover",
-      message: `The checksum matches, but this is no proof of epoch ${this.all.length}: ${reason}.`,
+      message: `The checksum matches, but this is no proof of epoch ${this.handovers.length + 1}: ${reason}.`,
     };
   }
 }

@@ -5,7 +5,12 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { PAGE_BYTES_MAX } from "@destiny/node/host/history/questions";
-import { decodeRecord, type GenesisRecord, type HistoryRecord } from "@destiny/node/host/history/records";
+import {
+  decodeRecord,
+  type GenesisRecord,
+  type HistoryRecord,
+  slotOfRecord,
+} from "@destiny/node/host/history/records";
 import { bodyAt, frameEnd } from "@destiny/node/store/audit/frame";
 import { readBeginning } from "../history/beginning.ts";
 import { FollowedVersions } from "../history/fetch-versions.ts";
@@ -114,7 +119,7 @@ export class HistoryFeed {
     });
   }
 
-  /** The history after a slot, without an end. Throws `HistoryGoneError`. */
+  /** The history after a slot, without an end, and without the slots of a later feature level. Throws `HistoryGoneError`. */
   async *slotsAfter(slot: SequenceNumber): AsyncGenerator<Slots, never> {
     const { signal } = this.#options;
     let parts: Uint8Array[] = [];
@@ -125,7 +130,8 @@ export class HistoryFeed {
       if (to.slot > from.slot) {
         const bytes = Buffer.concat(parts);
         parts = [bytes.subarray(bytes.length - to.offset)];
-        yield { records: recordsIn(bytes.subarray(0, bytes.length - to.offset)), through: to.slot - 1 };
+        const through = Math.min(to.slot - 1, this.#followed.known().lastExecutable);
+        yield { records: recordsIn(bytes.subarray(0, bytes.length - to.offset), through), through };
       }
       from = to;
       await sleep(Math.max(0, nextAt - performance.now()), undefined, { signal });
@@ -163,11 +169,13 @@ export class HistoryFeed {
   }
 }
 
-function recordsIn(bytes: Buffer): HistoryRecord[] {
+/** Decodes the records of whole slots, up to the slot `through`. */
+export function recordsIn(bytes: Buffer, through: SequenceNumber): HistoryRecord[] {
   const records: HistoryRecord[] = [];
   for (let at = 0; at < bytes.length; at = frameEnd(bytes, at)) {
     const body = bodyAt(bytes, at);
     invariant(typeof body !== "string", "certified slots must consist of whole records");
+    if (slotOfRecord(body) > through) break;
     records.push(decodeRecord(body));
   }
   return records;

@@ -11,6 +11,7 @@ import { EpochKeys } from "../history/epoch-keys.ts";
 import { loadExportedStart } from "../history/exported-start.ts";
 import { FindingError, MissingCodeError } from "../history/finding.ts";
 import type { LagMetrics } from "../history/lag-metrics.ts";
+import { describeLater } from "../history/later-level.ts";
 import { HistoryGoneError } from "../history/page-fetcher.ts";
 import { type FeedOptions, HistoryFeed } from "./history-feed.ts";
 import { MirrorReplay } from "./mirror-replay.ts";
@@ -44,7 +45,7 @@ interface Run extends MirrorOptions, Awaited<ReturnType<HistoryFeed["beginning"]
 
 /**
  * Keeps a database equal to a cluster's collections until the signal aborts or, with `once`, until it has the
- * cluster's present slot. Returns the slot that the database shows.
+ * cluster's present slot. Ends before an epoch of a later feature level. Returns the slot that the database shows.
  */
 export async function mirrorCluster(options: MirrorOptions): Promise<SequenceNumber> {
   const cluster = toHex(options.cluster.cluster);
@@ -67,22 +68,27 @@ export async function mirrorCluster(options: MirrorOptions): Promise<SequenceNum
 }
 
 async function replayOrExport(run: Run): Promise<void> {
-  const { dir, writer, log } = run;
+  const { dir, epochs, writer, log } = run;
   const fetched = join(dir, FETCHED_EXPORT);
   let { from } = run;
   let fetchedSlot = -1;
   for (let end = await replayFrom(from, run); end !== "done"; end = await replayFrom(from, run)) {
     from = undefined;
     if (end === "again") continue;
+    if (epochs.later !== null)
+      throw new ConfigurationError(
+        `the replicas lack the next slots of the history, and this version cannot read a new export. ${describeLater(epochs.later)}`,
+      );
     if (writer.slot === fetchedSlot)
       throw new ConfigurationError(
         "the replicas delete their history faster than the mirror loads an export: raise their limits.auditBytesMax",
       );
     log("the replicas lack the next slots of the history, so the mirror continues from a new export");
-    await run.fetchExport(fetched, run.epochs.description);
+    await run.fetchExport(fetched, epochs.description);
     from = fetched;
     fetchedSlot = await slotOf(fetched, run);
   }
+  if (epochs.later !== null) log(`${describeLater(epochs.later)}: run the same command with that version.`);
 }
 
 async function replayFrom(from: string | undefined, run: Run): Promise<"done" | "again" | "gone"> {
@@ -95,6 +101,7 @@ async function replayFrom(from: string | undefined, run: Run): Promise<"done" | 
     const start =
       nodes.checkpoint ??
       (from === undefined ? null : await loadExportedStart(from, { epochs, nodes }, signal));
+    if ((start?.slot ?? 0) >= epochs.lastExecutable) return "done";
     if (start === null) await feed.checkFirstSlot(known);
     const services = loadAuditedServices({
       ...run.code,

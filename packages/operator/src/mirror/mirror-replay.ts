@@ -52,14 +52,14 @@ export class MirrorReplay {
   }
 
   /**
-   * Runs until the database has the slot `goal`, or until the replay must begin again from the saved state.
-   * `known` is a slot that the cluster has executed.
+   * Runs until the database has the slot `goal` or the last slot before a later feature level, or until the replay
+   * must begin again from the saved state. `known` is a slot that the cluster has executed.
    */
   async run(known: SequenceNumber, goal: SequenceNumber): Promise<"done" | "again"> {
     const { feed, replay } = this.#parts;
     await this.#execute({ records: [], through: replay.after });
     const history = feed.slotsAfter(replay.after);
-    while (this.#changes.after < goal) {
+    while (this.#changes.after < goal && !replay.hasReachedLaterLevel) {
       const { value: slots } = await history.next();
       await replay.prepare(Math.max(known, slots.through));
       try {

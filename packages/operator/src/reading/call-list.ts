@@ -5,7 +5,7 @@ import { parametersOf } from "@destiny/node/genesis/genesis";
 import type { ReplayedCall, ReplayedEpoch, ReplayObserver, SavedStart } from "../history/replay-observer.ts";
 import { HeldCalls } from "./held-calls.ts";
 import { type ListedCall, listedCall } from "./listed-call.ts";
-import { NameFilters, type WantedNames } from "./name-filters.ts";
+import { NameFilters, type UnknownName, type WantedNames } from "./name-filters.ts";
 import { entryAt, type StateEntry, stateOf } from "./state-entries.ts";
 
 /** A call is listed if it passes all given filters. */
@@ -18,10 +18,18 @@ export interface CallFilter extends WantedNames {
   readonly failed?: boolean | undefined;
 }
 
+/** What a list has found beside its calls. */
+export interface CallSummary {
+  readonly unknown: readonly UnknownName[];
+  /** The slots after which a new version of the service has changed the filter's entry. */
+  readonly conversions: readonly number[];
+  /** The newest agreed time, in milliseconds since 1970. */
+  readonly time: number;
+}
+
 /** Collects the calls of a replay that pass a filter, and holds them until the audit has verified them. */
 export class CallList implements ReplayObserver {
-  /** The slots after which a new version of the service has changed the filter's entry. */
-  readonly conversions: number[] = [];
+  readonly #conversions: number[] = [];
   readonly #filter: CallFilter;
   readonly #show: (call: ListedCall) => Promise<void>;
   readonly #names: NameFilters;
@@ -41,9 +49,9 @@ export class CallList implements ReplayObserver {
     this.#entry = filter.entry && new WatchedEntry(filter.entry);
   }
 
-  /** A message for each filter that names nothing known. */
-  get unknown(): string[] {
-    return this.#names.unknown.concat(this.#entry?.unknown ?? []);
+  get summary(): CallSummary {
+    const unknown = this.#names.unknown.concat(this.#entry?.unknown ?? []);
+    return { unknown, conversions: this.#conversions, time: this.#time };
   }
 
   /** Whether a later agreed time may yet show that the held calls, which have none, ran before the period. */
@@ -52,7 +60,7 @@ export class CallList implements ReplayObserver {
   }
 
   onEpoch(epoch: ReplayedEpoch): void {
-    if (this.#entry?.read(epoch) && this.#epoch !== undefined) this.conversions.push(epoch.after);
+    if (this.#entry?.read(epoch) && this.#epoch !== undefined) this.#conversions.push(epoch.after);
     this.#epoch = epoch;
     this.#toleranceMillis = (parametersOf(epoch.genesis).clockTolerance ?? CLOCK_TOLERANCE) / 1_000;
     this.#names.enter(epoch);
@@ -111,12 +119,11 @@ class WatchedEntry {
     return this.#content.value;
   }
 
-  /** A message if no state has had the entry. */
-  get unknown(): string | undefined {
+  /** Undefined if a state has had the entry. */
+  get unknown(): UnknownName | undefined {
     if (this.#hasExisted) return undefined;
-    return (
-      this.#misfit ?? `the history has no entry ${this.#path.map((part) => JSON.stringify(part)).join(" ")}`
-    );
+    const name = this.#path.map((part) => JSON.stringify(part)).join(" ");
+    return { filter: "entry", name, message: this.#misfit ?? `the history has no entry ${name}` };
   }
 
   /** Reads the entry again, and returns whether it has changed. */

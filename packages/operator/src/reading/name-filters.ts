@@ -8,6 +8,13 @@ type Filter = (typeof FILTERS)[number];
 /** For each filter, the names of which a call must have one. */
 export type WantedNames = { readonly [filter in Filter]?: readonly string[] | undefined };
 
+/** A filter that names nothing known. */
+export interface UnknownName {
+  readonly filter: Filter | "entry";
+  readonly name: string;
+  readonly message: string;
+}
+
 const ON_USERS = ["register", "signOut", "revoke", "reinstate", "replace"].map((type) => `users.${type}`);
 const OF_STORE = [
   "put",
@@ -45,11 +52,12 @@ export class NameFilters {
     this.#unseen = FILTERS.flatMap((filter) => (wanted[filter] ?? []).map((name) => [filter, name] as const));
   }
 
-  /** A message for each unknown name. */
-  get unknown(): string[] {
-    return this.#unseen.map(
-      ([filter, name]) => `the history has no ${filter} ${JSON.stringify(name)}${this.#adviceFor(filter)}`,
-    );
+  get unknown(): UnknownName[] {
+    return this.#unseen.map(([filter, name]) => ({
+      filter,
+      name,
+      message: `the history has no ${filter} ${JSON.stringify(name)}${this.#adviceFor(filter)}`,
+    }));
   }
 
   /** Notes the names that an epoch declares. */

@@ -103,7 +103,7 @@ test("a name is unknown only if neither a call nor an epoch has it", () => {
     entry: ["counts", "c"],
   });
   run(ADD, { occasion: { ...OCCASION, user: { organisation: "Acme", user: "ada", roles: [] } } });
-  expect(list.unknown.map((text) => /no ([^:]*)/.exec(text)?.[1])).toEqual([
+  expect(list.summary.unknown.map(({ message }) => /no ([^:]*)/.exec(message)?.[1])).toEqual([
     'caller "61"',
     'organisation "acme"',
     'user "bob"',

@@ -9,10 +9,15 @@ import { syncDirectory, syncNow } from "./writing.ts";
  * so several processes may replace one file at once, and the write follows no link that somebody has planted.
  */
 export function replaceFile(path: string, content: string | Uint8Array, mode = 0o644): void {
+  replaceFileBy(path, (file) => writeFileSync(file, content), mode);
+}
+
+/** As {@link replaceFile}, with a function that writes the content to a descriptor. */
+export function replaceFileBy(path: string, write: (file: number) => void, mode: number): void {
   const draft = `${draftPrefixOf(path)}${randomUUID()}`;
   const file = openSync(draft, "wx", mode);
   try {
-    writeFileSync(file, content);
+    write(file);
     renameDurably(draft, path, file);
   } finally {
     closeSync(file);

@@ -6,11 +6,12 @@ import { type AuditReport, auditHistory } from "@destiny/operator/history/audit"
 import type { AuditedChange } from "@destiny/operator/history/audited-changes";
 import { type CodeChoice, loadAuditedServices } from "@destiny/operator/history/audited-service";
 import type { Finding } from "@destiny/operator/history/finding";
+import { describeLater } from "@destiny/operator/history/later-level";
 import { Command, InvalidArgumentError, Option } from "commander";
 import { type ClientOptions, findCluster, withClusterOptions } from "../../cluster/find-cluster.ts";
 import { withCodeOptions } from "../../options/code-options.ts";
 import { jsonOption } from "../../options/options.ts";
-import { EXIT } from "../../output/failure.ts";
+import { EXIT, UsageError } from "../../output/failure.ts";
 import { interruption } from "../../output/interruption.ts";
 import { invocation } from "../../output/invocation.ts";
 import { formatPairs, note, printJson, printLine, round } from "../../output/print.ts";
@@ -27,10 +28,14 @@ Needs no network, and changes nothing. Verifies every handover, certificate and 
 from the genesis or the export on, and compares the results and the states with the certified ones. Name the cluster
 that you trust with --connect, --dir or --cluster; only the newest client.json exposes slots that retired keys have
 certified. Each epoch runs with the code that the history carries, if --allow-code allows it; destiny versions shows
-that code. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage or missing code.`;
+that code. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage or missing code.
+
+The audit ends before an epoch whose feature level needs a newer Destiny. That version continues with --from the
+export that --state has written. The export has no bytes of attachments, and so is no backup.`;
 
 interface AuditOptions extends Pick<ClientOptions, "dir" | "connect">, CodeChoice {
   readonly from?: string;
+  readonly state?: string;
   readonly cluster?: Digest;
   readonly json?: true;
 }
@@ -43,7 +48,8 @@ export function auditCommand(): Command {
     .option(
       "--from <export>",
       "begin with the state of this export, for a history that lacks the first slots",
-    );
+    )
+    .addOption(stateOption());
   return withClusterOptions(withCodeOptions(command))
     .addOption(
       new Option("--cluster <identity>", 'the field "cluster" of client.json, instead of the file').argParser(
@@ -53,6 +59,26 @@ export function auditCommand(): Command {
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(audit);
+}
+
+/** `--state`, which hands an audit over to a later version. */
+export function stateOption(): Option {
+  return new Option("--state <file>", "write the last state as an export, if the audit ends with an epoch");
+}
+
+/** Throws if `--state` was given, and the audit has ended within an epoch. */
+export function checkStateWritten({ state, holdsThrough }: AuditReport, path: string | undefined): void {
+  if (path === undefined || state !== null) return;
+  throw new UsageError(
+    `${path} is not written: no handover vouches for the state after slot ${holdsThrough}. Use destiny export`,
+  );
+}
+
+/** The lines that say how a later version continues an audit. */
+export function describeContinuation({ later, state }: AuditReport): string[] {
+  if (later === null) return state === null ? [] : [`${state} has the state after that slot.`];
+  const from = state === null ? "an export that --state writes here" : state;
+  return [`${describeLater(later)}. That version continues with --from ${from}.`];
 }
 
 function identityOf(text: string): Digest {
@@ -72,6 +98,7 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
     cluster,
     trusted,
     from: options.from,
+    state: options.state,
     signal: interruption(),
     log: note,
     services: async () => loadAuditedServices({ ...options, dir: folder, log: note }),
@@ -86,6 +113,7 @@ async function audit(folder: string, options: AuditOptions): Promise<void> {
       "The audit has run the key-value store. If the cluster runs another service, name it with --program.",
     );
   if (report.finding !== null) invocation().exitCode = EXIT.failed;
+  else checkStateWritten(report, options.state);
 }
 
 function describe(folder: string, report: AuditReport, seconds: number): string {
@@ -112,9 +140,8 @@ function describe(folder: string, report: AuditReport, seconds: number): string 
       : `${describeFinding(folder, finding)}\nThe history holds only up to ${reach}.`;
   const caveat =
     "No trusted cluster was named: compare the identity above with your client.json, or give --connect.";
-  return [facts, "", ...report.changes.flatMap(describeChange), verdict, ...(isTrusted ? [] : [caveat])].join(
-    "\n",
-  );
+  const end = [verdict, ...describeContinuation(report), ...(isTrusted ? [] : [caveat])];
+  return [facts, "", ...report.changes.flatMap(describeChange), ...end].join("\n");
 }
 
 function serviceLines({ cluster, versions }: AuditReport): string[] {

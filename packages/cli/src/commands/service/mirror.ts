@@ -29,7 +29,8 @@ Examples:
 
 Executes the certified history with the service's code, and writes a table for each collection, and destiny_events.
 The database always shows the state after one slot, which the table destiny_mirror names. The same command continues
-after a stop or a kill. Give PostgreSQL's password in PGPASSWORD or ~/.pgpass, where other users cannot see it.`;
+after a stop or a kill. Give PostgreSQL's password in PGPASSWORD or ~/.pgpass, where other users cannot see it.
+The mirror ends before an epoch whose feature level needs a newer Destiny. That version continues it.`;
 
 const FLAGS_FOR_CLUSTERS = ["key", "state", "from", "metrics"] as const;
 

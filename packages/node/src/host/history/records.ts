@@ -117,3 +117,8 @@ export function decodeRecord(body: Uint8Array): HistoryRecord {
       throw new DecodeError("a record of an unknown kind");
   }
 }
+
+/** The slot of an encoded record of any kind, also of one that a later version has added. */
+export function slotOfRecord(body: Uint8Array): SequenceNumber {
+  return new Reader(body).u48();
+}

@@ -7,18 +7,21 @@ import type { Change } from "@destiny/core/wire/members/change";
 import { writablePrefixesOf } from "../../genesis/access-rules.ts";
 import { admissionTestOf, isClientChange, knowsOwners } from "../../genesis/admission.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
-import { decodeDescription } from "../../genesis/description.ts";
+import { type DescriptionReader, decodeDescription } from "../../genesis/description.ts";
 import { digestOfHex, memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
 import { organisationsById } from "../../genesis/issuers.ts";
 import { recordOf } from "../../genesis/owners.ts";
 
 /** Returns the function by which the core of an epoch learns what a change does to the clients. */
-export function clientChangesAfter(current: Genesis): (change: Change) => ClientChange | null {
+export function clientChangesAfter(
+  current: Genesis,
+  decode: DescriptionReader = decodeDescription,
+): (change: Change) => ClientChange | null {
   let last: { readonly change: Change; readonly facts: ClientChange | null } | undefined;
   return (change) => {
     if (last?.change !== change) {
-      const next = readDescription(change);
+      const next = readDescription(change, current, decode);
       last = {
         change,
         facts:
@@ -32,9 +35,13 @@ export function clientChangesAfter(current: Genesis): (change: Change) => Client
 }
 
 /** Null for a description that this version cannot read. A faulty member can be ready for such a change. */
-function readDescription({ description }: Change): Genesis | null {
+function readDescription(
+  { description }: Change,
+  current: Genesis,
+  decode: DescriptionReader,
+): Genesis | null {
   try {
-    return decodeDescription(description);
+    return decode(description, current);
   } catch (error) {
     if (error instanceof ConfigurationError) return null;
     throw error;
