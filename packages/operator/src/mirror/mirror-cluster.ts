@@ -13,6 +13,7 @@ import { FindingError, MissingCodeError } from "../history/finding.ts";
 import type { LagMetrics } from "../history/lag-metrics.ts";
 import { describeLater } from "../history/later-level.ts";
 import { HistoryGoneError } from "../history/page-fetcher.ts";
+import type { SavedStart } from "../history/replay-observer.ts";
 import { type FeedOptions, HistoryFeed } from "./history-feed.ts";
 import { MirrorReplay } from "./mirror-replay.ts";
 import { MirrorWriter, type WriterOptions } from "./mirror-writer.ts";
@@ -92,16 +93,15 @@ async function replayOrExport(run: Run): Promise<void> {
 }
 
 async function replayFrom(from: string | undefined, run: Run): Promise<"done" | "again" | "gone"> {
-  const { dir, epochs, feed, log, signal } = run;
+  const { dir, epochs, feed, log } = run;
   const known = await feed.lastSlot();
   const exported = from === undefined ? 0 : await slotOf(from, run);
   const nodes = new SavedState(dir, ({ slot }) => slot >= exported);
   const keys = new EpochKeys(epochs, log);
   try {
-    const start =
-      nodes.checkpoint ??
-      (from === undefined ? null : await loadExportedStart(from, { epochs, nodes }, signal));
-    if ((start?.slot ?? 0) >= epochs.lastExecutable) return "done";
+    const start = await startOf(nodes, from, run);
+    const { epoch: first = 0, slot: after = 0 } = start ?? {};
+    if (after >= epochs.lastExecutable) return "done";
     if (start === null) await feed.checkFirstSlot(known);
     const services = loadAuditedServices({
       ...run.code,
@@ -111,9 +111,9 @@ async function replayFrom(from: string | undefined, run: Run): Promise<"done" | 
       from: run.from,
       log,
     });
-    await services.prepare?.(...epochs.all.slice(start?.epoch ?? 0));
+    await services.prepare?.(...epochs.all.slice(first));
     rmSync(join(dir, FETCHED_EXPORT), { force: true });
-    log(`executing the history from slot ${(start?.slot ?? 0) + 1} on`);
+    log(`executing the history from slot ${after + 1} on`);
     const replay = new MirrorReplay({ ...run, services, nodes, keys, start });
     return await replay.run(known, run.once ? known : Number.POSITIVE_INFINITY);
   } catch (error) {
@@ -122,6 +122,15 @@ async function replayFrom(from: string | undefined, run: Run): Promise<"done" | 
   } finally {
     await Promise.all([keys.close(), nodes.close()]);
   }
+}
+
+/** The saved state, or else that of the export. Null for the genesis. */
+async function startOf(
+  nodes: SavedState,
+  from: string | undefined,
+  { epochs, signal }: Run,
+): Promise<SavedStart | null> {
+  return nodes.checkpoint ?? (from === undefined ? null : loadExportedStart(from, { epochs, nodes }, signal));
 }
 
 /** Throws unless an export is of this cluster, or this cluster was restored from it. */
