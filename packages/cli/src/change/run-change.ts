@@ -11,6 +11,7 @@ import { type Intent, isInForce } from "@destiny/operator/changes/intent";
 import { isPending, propose } from "@destiny/operator/changes/plan";
 import { approve, missingApprovals, type Proposal } from "@destiny/operator/changes/proposal";
 import { describeDifference } from "@destiny/operator/changes/review/difference";
+import { rulesWarnings } from "@destiny/operator/changes/review/rules-warnings";
 import { withUsableStandbyKeys } from "@destiny/operator/changes/standby-keys";
 import { type Survey, surveyCluster } from "@destiny/operator/changes/survey";
 import { descriptionPath } from "../cluster/find-cluster.ts";
@@ -96,6 +97,7 @@ export function showDifference(
   const more = replaces ? ["  takes the place of the pending change"] : [];
   output.difference([
     ...describeDifference(survey.current, proposal, survey.addressConflicts, survey.epochs),
+    ...rulesWarnings(survey, proposal.next).map((line) => `  ${line}`),
     ...modules,
     ...describeUpgradeEffects(survey, proposal),
     ...more,

@@ -76,6 +76,8 @@ export interface MachineReport {
   readonly unreadyForRaise?: string | undefined;
   /** The later versions that come from a version file of 0.7.0. Absent before version 0.8.0. */
   readonly sharingGlobals?: readonly string[] | undefined;
+  /** The versions that name their rules. Absent before version 0.9.1. */
+  readonly namingRules?: readonly string[] | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
    * or null if the member still has the signer that the epoch's description names.

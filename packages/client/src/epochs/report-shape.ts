@@ -54,6 +54,7 @@ const report = objectOf({
   unreadyForRaise: (value) => (value === undefined ? value : sentence(value)),
   effects: optionalVersions,
   sharingGlobals: optionalVersions,
+  namingRules: optionalVersions,
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),

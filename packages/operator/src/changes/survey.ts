@@ -61,6 +61,7 @@ export interface Survey extends Basis {
     | "outsideRealm"
     | "beforeRealm"
     | "sharingGlobals"
+    | "namingRules"
     | "unreadyForRaise"
   > & { readonly member?: number })[];
 }

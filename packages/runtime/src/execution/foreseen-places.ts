@@ -13,6 +13,7 @@ export interface ForeseenPlaces {
   readonly outsideRealm: string[];
   readonly beforeRealm?: string[];
   readonly sharingGlobals?: string[];
+  readonly namingRules?: string[];
   readonly unreadyForRaise?: string | undefined;
 }
 
@@ -29,6 +30,7 @@ export function foreseePlaces(versions: readonly Program[], epoch: EpochTerms): 
     outsideRealm: list((each, level) => mayNotFit(each, level, false)),
     beforeRealm: list(isBeforeRealm),
     ...(sharingGlobals.length > 0 && { sharingGlobals }),
+    namingRules: list((each) => !isInstance(each) && each.rules !== undefined),
     unreadyForRaise: running && (flawOfLanguage(leastRaise, running) ?? flawOfRaise(running, epoch)),
   };
 }

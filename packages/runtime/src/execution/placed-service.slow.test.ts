@@ -96,7 +96,11 @@ test('the rules decide the place of "0.5" and "0.7", whatever the text', () => {
   const run = vi.fn();
   void noteModules(newest, Object.assign(run, { needsRun: () => true }));
   expect([older, newest].map(mayBeginOutside)).toEqual([true, false]);
-  expect(foreseePlaces([older, newest], seventh({}))).toEqual({ outsideRealm: [], beforeRealm: ["1"] });
+  expect(foreseePlaces([older, newest], seventh({}))).toEqual({
+    outsideRealm: [],
+    beforeRealm: ["1"],
+    namingRules: ["1", "1"],
+  });
   expect(run).not.toHaveBeenCalled();
 });
 

@@ -1,15 +1,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { rulesOf } from "@destiny/core/kernel/rules";
-import { KEY_VALUE } from "@destiny/core/key-value/key-value";
-import { rulesInForce } from "@destiny/core/service/interface/service-rules";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { namesIn, quoteName } from "@destiny/node/genesis/client-names";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import type { KeyKind, PastKey } from "@destiny/node/genesis/key-list";
 import { forceTestOf, keysIn, keysOver, nameKey } from "@destiny/node/genesis/key-list";
 import { withOwner } from "@destiny/node/genesis/owners";
-import { isSameService } from "@destiny/runtime/program/program";
 import { formatAddress } from "@destiny/signer/connection/address";
 import { type AddressConflict, conflictsIn, nameAddress } from "../agreed-addresses.ts";
 import { fingerprintOfSeat } from "../card-seat.ts";
@@ -69,7 +66,6 @@ export function describeDifference(
     ...summariseOrganisations(current, next, cluster),
     ...signerWarnings(current, next),
     ...programWarnings(current, next),
-    ...rulesWarnings(current, next),
     ...workWarnings(current, next),
     ...stepWarnings(current, next),
     ...retentionWarnings(current.parameters, next.parameters),
@@ -139,16 +135,6 @@ function signerWarnings(current: Genesis, next: Genesis): string[] {
       ({ member }) =>
         `WARNING: replica ${member} has NO EXTERNAL SIGNER, so an intruder on its machine can break agreement`,
     );
-}
-
-function rulesWarnings(current: Genesis, next: Genesis): string[] {
-  const before = rulesInForce(parametersOf(current)).set;
-  const after = rulesInForce(parametersOf(next)).set;
-  if (before === after || isSameService(next.service ?? null, KEY_VALUE)) return [];
-  const rules = after === "unnamed" ? "the default rules" : `the rules "${after}"`;
-  return [
-    `A service that names no rules gets ${rules} in place of "${before}", which can change its results`,
-  ];
 }
 
 function workWarnings(current: Genesis, next: Genesis): string[] {
