@@ -16,7 +16,7 @@ const BLOCK = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_0
  */
 async function watched(statements: string, signal?: NodeJS.Signals, env = process.env): Promise<unknown> {
   const program = `import { watchDisk } from ${built("../../dist/process/watched-disk.js")};
-    import { DiskWait, diskWaits, syncNow } from ${built("../../../system/dist/files/writing.js")};
+    import { blockOnDisk, DiskWait, diskWaits } from ${built("../../../system/dist/files/writing.js")};
     process.on("SIGTERM", () => undefined);
     watchDisk({ member: 2, dataDirectory: "data" }, { isLevelEnabled: () => true }, null, ${signal === undefined && env === process.env ? 2 : 50});
     ${statements}`;
@@ -30,7 +30,7 @@ async function watched(statements: string, signal?: NodeJS.Signals, env = proces
 }
 
 test("a sync that blocks the event loop is logged after 10 s, and ends the process after 60 s", async () => {
-  expect(await watched(`syncNow(0, () => ${BLOCK});`)).toMatchObject({
+  expect(await watched(`blockOnDisk(() => ${BLOCK});`)).toMatchObject({
     status: hasAddon() ? 1 : null,
     lines: [
       {
