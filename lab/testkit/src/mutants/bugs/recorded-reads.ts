@@ -7,8 +7,8 @@ const drawn = (name: string) => ({
   source: "docs/adr/reads.md",
   test: [`${TESTS}/drawn-programs.slow.test.ts`, name] as const,
 });
-const PLAIN = drawn("a plain state under the rules 0.7");
-const COLLECTIONS = drawn("ordered collections");
+const PLAIN = drawn("a plain state gives no old result");
+const COLLECTIONS = drawn("collections");
 
 /** Bugs in the record of what a query reads and a command writes, after which a shared result stays old. */
 export const RECORDED_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
@@ -49,7 +49,7 @@ export const RECORDED_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "recorded-catalog-unread": {
     title: "keeps the refusal of an index that has meanwhile been built",
-    ...drawn("collections that move"),
+    ...drawn("collections that get an index and sums"),
     file: `${SERVICE}/collections/catalog.ts`,
     find: "this.#changes.observer?.read(CATALOG_NAME);",
   },

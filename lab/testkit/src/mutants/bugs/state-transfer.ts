@@ -27,7 +27,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: `${TRANSFER}/snapshots.ts`,
     find: "seqs.filter((seq) => seq > stable)",
     replace: "seqs.filter((seq) => seq > stable).slice(-4)",
-    test: [UNSTABLE_TEST, "after a late proof, unbounded: true"],
+    test: [UNSTABLE_TEST, "after a late proof, unbounded"],
   },
   "unstable-states-unbounded": {
     title: "executes on, however many checkpoints are not stable",
