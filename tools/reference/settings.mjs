@@ -25,6 +25,8 @@ const SHIPPED = [
 const VARIABLES = {
   DESTINY_BLS:
     "`native` or `js` forces one implementation of BLS. Without it, native code is used if it loads. With `js`, `npm ci` in a clone does not build the native code.",
+  DESTINY_BRIDGE_PACKAGES: "Set for a process of the bridge: the folder of the bridge's packages.",
+  DESTINY_BRIDGE_TIED: "Set for a process of the bridge that ends with the command that has started it.",
   DESTINY_CONNECT:
     "The `client.json` that `connect()` uses without an argument, and the default of `--connect`.",
   DESTINY_DEBUG: "If it is set, a command that fails also prints the error's stack.",

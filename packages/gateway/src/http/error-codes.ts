@@ -51,15 +51,10 @@ export type GatewayErrorCode =
   /** The `Idempotency-Key` was used for another request. This request has not executed. */
   | "idempotency-key-reused"
   /**
-   * The first request with this `Idempotency-Key` may have executed, and the gateway has stopped or given up
-   * before it got the outcome. Read the state.
+   * The first request with this `Idempotency-Key` was answered under the gateway's former key, and only that
+   * key can get its receipt. The request is not executed again.
    */
   | "outcome-lost"
-  /**
-   * The gateway cannot read or write its file of idempotency keys, and has executed nothing. Its log has the
-   * cause.
-   */
-  | "no-storage"
   /** A sign-in is refused or has ended, or the user has no role. The message says why. */
   | "sign-in-refused"
   /** The identity provider does not answer, or does not accept the gateway. The message has the cause. */
