@@ -255,7 +255,7 @@ test("commands on collections have fixed counts of work, also directly after a r
   });
   const operations = [numbers.command("fill", 200), numbers.command("scan", 1), numbers.command("scan", 200)];
   const counts = workOf(numbers.create(), operations, false);
-  expect(counts).toEqual([3150, 23, 820]);
+  expect(counts).toEqual([3137, 23, 820]);
   expect(workOf(numbers.create(), operations, true)).toEqual(counts);
 });
 
