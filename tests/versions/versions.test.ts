@@ -96,10 +96,12 @@ describe("building", () => {
     expect(built).toMatch(/clients of version 1 get OTHER_VERSION for these calls.*fill/);
   });
 
-  test("a build says that an unchanged file of 0.7.0 shares its globals", async () => {
+  test("a build says that an unchanged file without the mark for separate globals shares its globals", async () => {
     const file = JSON.parse(readFileSync(fileOf(2), "utf8"));
     save("earlier.json", JSON.stringify({ ...file, sources: { ...file.sources, globals: undefined } }));
-    expect((await destiny("build", SOURCE, "--out", at("earlier.json"))).stderr).toContain("0.7.0 has built");
+    expect((await destiny("build", SOURCE, "--out", at("earlier.json"))).stderr).toContain(
+      "an earlier Destiny has built",
+    );
   });
 
   test("testService upgrades from the built version to the edited one", async () => {
