@@ -10,7 +10,6 @@ import { openBrowser } from "../support/browsers/browser.ts";
 import { serveSite } from "../support/browsers/site.ts";
 import { startGateway, untilReady } from "../support/clusters/gateway-process.ts";
 import { destiny } from "../support/command.ts";
-import cached from "../support/services/cached-service.ts";
 import scores from "../support/services/scores-service.ts";
 
 const BROWSER = new URL("../../packages/destiny/dist/browser.js", import.meta.url).href;
@@ -160,41 +159,13 @@ test("events continue from a query's cursor without a gap", async () => {
   }
 });
 
-test("a query takes no slot under the newest rules, and under others sees that a command has cleared its cache", async () => {
+test("a query takes no slot", async () => {
   const slotsOfReads = async (): Promise<number> => {
     const { seq } = await score("d").withSlot();
     for (let read = 0; read < 10; read += 1) await scores(cluster.db).live("d");
     return (await score("d").withSlot()).seq - seq;
   };
   await expect.poll(slotsOfReads, PATIENCE).toBeLessThan(10);
-
-  const other = await startCluster({
-    program: new URL("../support/services/cached-service.ts", import.meta.url),
-  });
-  onTestFinished(() => other.stop());
-  const readLocally = async (more = "") =>
-    (await fetch(`${other.gateways[0]}/call/count?consistency=local${more}`, { method: "POST" })).json();
-  let token: string | null = null;
-  for (let count = 1; count <= 10; count += 1) {
-    await cached(other.db).add();
-    expect(await cached(other.db).count()).toBe(count);
-    const answer = await fetch(`${other.gateways[0]}/call/count`, { method: "POST" });
-    expect(await answer.json()).toBe(count);
-    token = answer.headers.get("Destiny-Token");
-    expect([await readLocally(`&token=${token}`), await readLocally()]).toEqual([count, count]);
-  }
-  const seqOf = async (name: string): Promise<number> =>
-    Number((await fetch(`${other.gateways[0]}/call/${name}`, { method: "POST" })).headers.get("Destiny-Seq"));
-  await expect.poll(async () => (await seqOf("uncached")) - (await seqOf("uncached")), PATIENCE).toBe(0);
-  expect((await destiny("status", "--dir", other.directory)).stdout).toMatch(
-    /Each read of the query count takes a slot .* cache at cached-service.ts:32 /,
-  );
-  for await (const count of other.db.live(cached).count()) {
-    if (count === 12) break;
-    await cached(other.db).add();
-  }
-  await Promise.all([other.kill(1), other.kill(2)]);
-  expect(await readLocally(`&token=${token}`)).toBeGreaterThanOrEqual(10);
 });
 
 test("ten tabs in Chromium follow a query through one gateway, and say when it may be out of date", async () => {

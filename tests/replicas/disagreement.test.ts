@@ -9,7 +9,7 @@ import { EditableService } from "../support/services/editable-service.ts";
 import { until } from "../support/until.ts";
 
 test("replicas that disagree are not ready, and a roll-back with a corrected service loses no command", async () => {
-  using service = new EditableService("state.value = process.pid;");
+  using service = new EditableService("state.value = process.pid;", ["processes"]);
   const cluster = await TestCluster.start({ replicas: 3, checkpointPeriod: 4, ...service.plan });
   const { directory, genesis } = cluster.local;
   const again = new LocalCluster(directory, { service: service.plan.module });

@@ -32,7 +32,9 @@ test("nothing that a value inherits can be changed, by any path of keys", () => 
     for (const [object, path] of found) {
       const tryTo = (what, change) => { try { change(); changeable.push(path + " " + what); } catch {} };
       tryTo("add", () => { object.isAdmin = true; });
-      for (const key of [...Object.getOwnPropertyNames(object), "__proto__"]) {
+      // A collection refuses to be listed.
+      const names = object === state.notes ? ["get", "set", "size"] : Object.getOwnPropertyNames(object);
+      for (const key of [...names, "__proto__"]) {
         if (object === Error && /stackTrace/i.test(key)) continue;
         let value;
         try { value = object[key]; } catch { continue; }

@@ -10,7 +10,7 @@ const folder = mkdtempSync(join(tmpdir(), "destiny-mistakes-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const built = (path: string): URL => new URL(`../../packages/${path}.js`, import.meta.url);
-const DEFINE = `import { defineService } from "${built("core/dist/service/defining/define-service")}";`;
+const DEFINE = `import { defineService } from "${built("destiny/dist/index")}";`;
 
 function node(...args: string[]) {
   return spawnSync(process.execPath, args, { encoding: "utf8" });

@@ -14,7 +14,9 @@ const UNFUZZED = [
   "core/service/collections/stored-entry: decodeEntry",
   // A target reaches these through their callers, or has the decoder that they call.
   "core/replica/state/events/event-questions: decodeAll",
+  "core/replica/checkpoints/transfer/tree-collecting: decodeCertified",
   "signer/journal/journal-record: decodeRecord",
+  "signer/journal/record-content: decodeContent",
   "operator/history/audit-pages: decodeStoredRecord",
 ];
 

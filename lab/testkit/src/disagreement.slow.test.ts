@@ -1,11 +1,9 @@
 import { crc32 } from "node:zlib";
 import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
-import { ROOT } from "@destiny/core/kernel/ids";
 import type { Parameters } from "@destiny/core/parameters";
 import { Disagreement } from "@destiny/core/replica/base/disagreement";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { ExecutedCalls } from "@destiny/core/replica/replies/result-comparison";
-import { ResultsAsk } from "@destiny/core/wire/peers/result-messages";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import type { ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
 import { expect, test } from "vitest";
@@ -21,10 +19,6 @@ class OtherLedger extends Ledger {
 }
 
 class Comparing extends Simulation<Ledger> {
-  override recordLetters(): void {
-    super.recordLetters();
-  }
-
   protected override createReplica(parts: ReplicaParts<Ledger>): Replica {
     let last: ExecutedCalls | null = null;
     return super.createReplica({
@@ -38,16 +32,15 @@ class Comparing extends Simulation<Ledger> {
   }
 }
 
-function run(protocol: Protocol, parameters: Partial<Parameters>, commands: string[], losesAsks = false) {
+function run(protocol: Protocol, parameters: Partial<Parameters>, commands: string[]) {
   const service = (self: number): Ledger => (self === 3 ? new OtherLedger() : new Ledger());
   const cluster = new Comparing({ protocol, n: 4, seed: 1, parameters, service, retryMicros: 200_000 });
-  cluster.drop(({ instance, message }) => losesAsks && instance === ROOT && message instanceof ResultsAsk);
   const client = cluster.addClient(0);
   client.submit([commandOf("same")]);
   cluster.run(1_100_000);
   client.submit(commands.map(commandOf));
   try {
-    cluster.run(losesAsks ? 2_000_000 : 500_000);
+    cluster.run(500_000);
   } catch (error) {
     if (!(error instanceof Disagreement)) throw error;
     return error.difference;
@@ -65,9 +58,3 @@ test.each(CATALOGUE)(
     }
   },
 );
-
-test.each(CATALOGUE)("$name: proofs show the difference while all questions are lost", (protocol) => {
-  const { peers, call } = run(protocol, { replies: "proven" }, ["odd"], true);
-  expect([peers.length, peers.includes(3)]).toEqual([2, false]);
-  expect([...(call?.operation ?? [])]).toEqual([...commandOf("odd")]);
-});

@@ -19,7 +19,10 @@ export class EditableService {
   /** The part of a test cluster's plan that runs this service. */
   readonly plan = { module: join(this.#folder, "service.mjs"), service: ID };
 
-  constructor(body: string) {
+  readonly #allow: readonly string[];
+
+  constructor(body: string, allow: readonly string[] = []) {
+    this.#allow = allow;
     this.edit(body);
   }
 
@@ -29,6 +32,7 @@ export class EditableService {
       `import { defineService } from ${JSON.stringify(LIBRARY)};
       export default defineService({
         name: "editable",
+        allow: ${JSON.stringify(this.#allow)},
         initial: () => ({ calls: 0, value: 0 }),
         commands: { edited(state, _, context) { ${body} }, count: (state) => ++state.calls },
       });`,

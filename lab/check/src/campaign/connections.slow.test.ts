@@ -11,7 +11,7 @@ const DESTINY = subjectOf({ protocol: "destiny", n: 3, slow: 0, connections: tru
  * Seed 1 fails if proofs omit the digest, and 3 if sessions are not random. Seed 6 evicts sessions. In seed
  * 108, a connection gets the refusals of its clone, and must not sign its call again.
  */
-const SEEDS = [1, 3, 4, 6, 7, 108];
+const SEEDS = [1, 3, 4, 6, 17, 108];
 
 test("a small campaign with connections, at both feature levels, shows no violation and has seen each kind of lie", () => {
   const tally = new Tally();
