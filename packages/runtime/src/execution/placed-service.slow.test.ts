@@ -12,7 +12,7 @@ import { createPlaced } from "./placed-service.ts";
 type Members = Partial<{ [Name in "rules" | "allow"]: NonNullable<Service[Name]> }>;
 
 const log = (): void => undefined;
-const EPOCH = { parameters: { featureLevel: NEWEST_FEATURE_LEVEL } } as Genesis;
+const EPOCH = { parameters: { featureLevel: NEWEST_FEATURE_LEVEL, treeFrom: 0 } } as Genesis;
 const TIMER = "setInterval(() => {}, 1000);";
 const FILES = 'import "node:fs";';
 
@@ -70,6 +70,6 @@ test("the readiness for a raise leaves a variable that initial has set", () => {
   };
   const defined = defineService({ name: "any", rules: "0.7", allow: ["files"], initial, commands: {} });
   const versions = new ServiceVersions(defined, { log });
-  versions.open({ parameters: { featureLevel: OLDEST_FEATURE_LEVEL }, founding: 20 } as Genesis);
+  versions.open({ parameters: { featureLevel: OLDEST_FEATURE_LEVEL, treeFrom: 0 }, founding: 20 } as Genesis);
   expect([versions.readiness({ ...EPOCH, epoch: 1, founding: 20 }), fee]).toEqual([null, 20]);
 });
