@@ -19,8 +19,7 @@ import {
   shortNameOf,
 } from "./clusters.ts";
 import { checkEvidence } from "./contents/evidence.ts";
-import { correctDepot } from "./contents/present-services.ts";
-import { Scene } from "./contents/scene.ts";
+import { correctionOfDepot } from "./contents/present-services.ts";
 import { killMigration, migrateCommandOf, withCopiedSigner } from "./migrating.ts";
 
 const KEPT = process.env["DESTINY_KEEP_MIGRATED"];
@@ -31,13 +30,15 @@ async function finishPendingChange(samples: Samples, cluster: SampleCluster, arg
   const stopped = await destiny(...args);
   expect(stopped).toMatchObject({ code: 2, stderr: expect.stringContaining("has a pending change") });
   const directory = samples.at(`migrated/${cluster.name}`);
-  const up = (await openBridge({ bridge, log: () => undefined })).start(
-    ["up", "--dir", directory],
-    ["ignore", "ignore"],
-  );
+  const older = await openBridge({ bridge, log: () => undefined });
+  const up = older.start(["up", "--dir", directory], ["ignore", "ignore"]);
   try {
-    await using scene = new Scene(samples, cluster.name, directory, false);
-    await correctDepot(scene);
+    const correction = await correctionOfDepot(samples, directory);
+    await until(
+      "the entry is corrected",
+      async () => (await older.run(correction)).status === 0,
+      PATIENCE_MILLIS,
+    );
     const machines = new ClusterMachines(directory);
     await until("version 2 is in force", () => machines.current().service?.version === "2", PATIENCE_MILLIS);
   } finally {

@@ -1,9 +1,8 @@
 // What the services hold that have always had the rules "0.7".
 import type { Connection } from "destiny";
-import { loadVersion } from "destiny/testing";
 import { expect } from "vitest";
 import { filesWith } from "../../support/files-with.ts";
-import { done } from "../../support/releases/samples.ts";
+import { done, type Samples } from "../../support/releases/samples.ts";
 import {
   entriesOf,
   hashOf,
@@ -74,7 +73,9 @@ async function checkSealed(
       .poll(() => filesWith("of the paper erased-late\n", `${scene.directory}/replica-2`), POLLING)
       .toEqual([]);
   expect(await service.spin(sample.spin.low)).toBe(sample.spin.length);
-  await expect(service.spin(sample.spin.high)).rejects.toThrow("units of work");
+  // The limit of 0.8.0 was that of level 8, whose prices are higher.
+  const tooMany = sample.spin.high * (scene.samples.version === "0.8.0" ? 4 : 1);
+  await expect(service.spin(tooMany)).rejects.toThrow("units of work");
 }
 
 export async function checkTenders(scene: Scene): Promise<void> {
@@ -114,21 +115,18 @@ export async function checkMarket(scene: Scene): Promise<void> {
   );
 }
 
-/** Corrects the duplicate for which the upgrade of the depot waits. */
-export async function correctDepot(scene: Scene): Promise<void> {
-  const { at, load } = scene.samples;
-  const first: Untyped = await loadVersion(at("versions/depot-1.json"));
-  await first(await scene.connect()).put([
-    scene.sample.twin,
-    (await load("depot.mjs")).itemOf(scene.sample.twin),
-  ]);
+/** The command of `destiny` that corrects the duplicate for which the upgrade of the depot waits. */
+export async function correctionOfDepot({ load, contents }: Samples, directory: string): Promise<string[]> {
+  const { twin } = contents["depot-destiny-3"];
+  const { itemOf } = await load("depot.mjs");
+  return ["call", "put", JSON.stringify([twin, itemOf(twin)]), "--dir", directory];
 }
 
 /** The export is from the middle of the preparation, and a restore drops the pending change. */
 export async function checkDepot(scene: Scene): Promise<void> {
   const { default: depot, itemOf } = await scene.samples.load("depot.mjs");
   if (scene.isRestored) {
-    await correctDepot(scene);
+    await done(...(await correctionOfDepot(scene.samples, scene.directory)));
     await done("upgrade", "--dir", scene.directory, "--program", scene.samples.at("versions/depot-2.json"));
   }
   const service = depot(await scene.connect());
