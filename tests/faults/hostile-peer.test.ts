@@ -6,6 +6,7 @@ import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Proposal, Pull } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
+import { FLOW_FRAME_BYTES, FLOW_FRAME_TAG } from "@destiny/node/transport/mesh/flow-frames";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
@@ -123,6 +124,8 @@ test("frames of every kind, cut at every byte, are counted one by one", async ()
   for (const frame of kinds.values()) {
     // The longest one is a list of equal items: its first ones are as good as all.
     for (let length = 1; length < Math.min(frame.length, 700); length += 1) {
+      // The link takes such a piece for a frame of its flow control.
+      if (length === FLOW_FRAME_BYTES && frame[0] === FLOW_FRAME_TAG) continue;
       for (const socket of sockets) socket.write(encodeFrame(frame.subarray(0, length)));
       cuts += 1;
     }
