@@ -41,8 +41,8 @@ test("each command refuses a cluster of an older level, and its folder keeps eve
   await expectRefusal(cause, "start", "--config", replica, ...program);
   // The program that the folder remembers does not exist.
   await expectRefusal(cause, "start", "--config", replica);
-  await expectRefusal(cause, "compact", "--config", replica);
-  await expectRefusal(cause, "roll-back", "--config", replica);
+  await expectRefusal(cause, "compact", replica);
+  await expectRefusal(cause, "roll-back", replica);
   await expectRefusal(cause, "export", "--config", replica, "--out", at("out.destiny"));
 
   expect(await check(cluster, ...program)).toMatchObject({
