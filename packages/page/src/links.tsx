@@ -1,5 +1,4 @@
 import type { ClusterView } from "@destiny/node/live/cluster-view";
-import { ownMemberOf } from "@destiny/node/live/epoch-of-status";
 import { limitRemarksOf, linkTexts, uplinkOf } from "@destiny/node/live/link-view";
 import type { LinkReport } from "@destiny/node/observability/link-report";
 import type { JSX } from "preact";
@@ -30,14 +29,14 @@ export function Links({ view: { replicas } }: { readonly view: ClusterView }): J
         <tbody>
           {senders.map((status) => (
             <tr key={status.replica} class={status.limit === "links" ? "full" : undefined}>
-              <th scope="row">From {ownMemberOf(status)}</th>
+              <th scope="row">From {status.member}</th>
               <Cell link={uplinkOf(status)} linked={status.links.length > 0} />
               {replicas.map(({ id }) => {
                 const peer = status.peers.find(({ replica }) => replica === id);
                 return peer === undefined ? (
                   <td key={id} />
                 ) : (
-                  <Cell key={id} link={peer.link ?? null} linked={peer.linked} />
+                  <Cell key={id} link={peer.link} linked={peer.linked} />
                 );
               })}
             </tr>

@@ -1,6 +1,6 @@
 import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { clusterView } from "@destiny/node/live/cluster-view";
-import { epochNumberOf, ownMemberOf } from "@destiny/node/live/epoch-of-status";
+import { epochNumberOf } from "@destiny/node/live/epoch-of-status";
 import type { LiveReport } from "@destiny/node/live/live-report";
 import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { JSX } from "preact";
@@ -35,7 +35,7 @@ interface ClusterProps {
 }
 
 function whereOf({ local, replicas }: LiveReport): string {
-  if (local === null) return `as replica ${replicas.map(({ status }) => ownMemberOf(status))[0]} sees them`;
+  if (local === null) return `as replica ${replicas.map(({ status }) => status.member)[0]} sees them`;
   return local.regions === undefined ? "on this machine" : "on this machine, with emulated links";
 }
 

@@ -1,5 +1,4 @@
 import { quoteName } from "@destiny/node/genesis/client-names";
-import { ownMemberOf } from "@destiny/node/live/epoch-of-status";
 import type { GateAccount, GateStatus } from "@destiny/node/observability/gate-status";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 
@@ -22,7 +21,7 @@ export function gateRemarksOf(reports: readonly StatusReport[], names?: Names): 
   return reports.flatMap((report) => {
     const gate = namedGateOf(report, names);
     if (gate === undefined) return [];
-    const subject = `The gate of replica ${ownMemberOf(report)}`;
+    const subject = `The gate of replica ${report.member}`;
     const waiting = listOf(gate, "waiting");
     const refused = listOf(gate, "refused");
     const sessions = gate.waiting === 1 ? "1 session waits" : `${gate.waiting} sessions wait`;

@@ -44,6 +44,6 @@ test("a busy processor and one slow receiver are both named", () => {
   ]);
 });
 
-test("replicas of a version that measures nothing have no table", () => {
+test("replicas that have stopped have no table", () => {
   expect(linesOf(undefined, [null, null])).toEqual([]);
 });

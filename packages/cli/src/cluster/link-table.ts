@@ -1,4 +1,4 @@
-import { memberAt, ownMemberOf } from "@destiny/node/live/epoch-of-status";
+import { memberAt } from "@destiny/node/live/epoch-of-status";
 import { limitRemarksOf, linkTexts, uplinkOf } from "@destiny/node/live/link-view";
 import type { LinkReport } from "@destiny/node/observability/link-report";
 import type { StatusReport } from "@destiny/node/observability/status-report";
@@ -8,10 +8,10 @@ import { formatTable } from "../output/print.ts";
 export function linkTable(statuses: readonly StatusReport[], showsPairs: boolean): string {
   const rows = statuses
     .filter(({ limit }) => limit !== undefined)
-    .sort((one, other) => ownMemberOf(one) - ownMemberOf(other))
+    .sort((one, other) => one.member - other.member)
     .flatMap((status) => {
       const row = (to: number | "all", link: LinkReport | null, isUp: boolean): string[] => [
-        `from ${ownMemberOf(status)} to ${to}`,
+        `from ${status.member} to ${to}`,
         ...(link === null ? [isUp ? "unknown" : "down", "-", "-"] : linkTexts(link)),
       ];
       if (!showsPairs)

@@ -7,8 +7,8 @@ const LIST: LiveQueryReport = { name: "list", watchers: 400, results: 1, runs: 3
 test("each query is shown at the replica where it has the most watchers", () => {
   const mine: LiveQueryReport = { ...LIST, name: "mine", results: 400, personalBy: ["caller", "roles"] };
   const table = liveQueryTable([
-    { replica: 0, liveQueries: [LIST, mine] },
-    { replica: 1, member: 5, liveQueries: [{ ...LIST, watchers: 600 }] },
+    { member: 0, liveQueries: [LIST, mine] },
+    { member: 5, liveQueries: [{ ...LIST, watchers: 600 }] },
   ]);
   expect(table.split("\n")).toEqual([
     "live query  at replica  watchers  results  runs  personal by",
@@ -18,10 +18,10 @@ test("each query is shown at the replica where it has the most watchers", () => 
   ]);
 });
 
-test("replicas of 0.8.0 and malformed reports give no table", () => {
+test("absent and malformed reports give no table", () => {
   const malformed = [null, 7, "list", [null, { ...LIST, runs: "\u001b" }, { ...LIST, personalBy: [{}] }]];
-  const reports = malformed.map((liveQueries) => ({ replica: 1, liveQueries: liveQueries as never }));
-  expect(liveQueryTable([{ replica: 0 }, ...reports])).toBe("");
+  const reports = malformed.map((liveQueries) => ({ member: 1, liveQueries: liveQueries as never }));
+  expect(liveQueryTable([{ member: 0 }, ...reports])).toBe("");
 });
 
 test("a replica can neither fill nor control the terminal", () => {
@@ -29,7 +29,7 @@ test("a replica can neither fill nor control the terminal", () => {
     ...LIST,
     name: `\u001b${at}`.padEnd(999, "a"),
   }));
-  const table = liveQueryTable([{ replica: 0, liveQueries }]);
+  const table = liveQueryTable([{ member: 0, liveQueries }]);
   expect(table).not.toContain("\u001b");
   expect(table.length).toBeLessThan(1_500);
   expect(table).toContain("\nAdd --json for all 50 live queries.");

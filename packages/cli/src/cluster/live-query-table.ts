@@ -10,7 +10,7 @@ const CELL_LENGTH_MAX = 60;
 
 /** The queries with the most watchers, each at the replica that has the most. Empty if nobody watches. */
 export function liveQueryTable(
-  reports: readonly Pick<StatusReport, "replica" | "member" | "liveQueries">[],
+  reports: readonly Pick<StatusReport, "member" | "liveQueries">[],
 ): string {
   const all = reports.flatMap(({ replica, member = replica, liveQueries }) =>
     [liveQueries]

@@ -1,5 +1,4 @@
 import type { StatusReport } from "../observability/status-report.ts";
-import { ownMemberOf } from "./epoch-of-status.ts";
 
 /** A sentence for each replica that fetches attachments, and one for those that no replica has. */
 export function attachmentWarningsOf(statuses: readonly StatusReport[]): string[] {
@@ -7,7 +6,7 @@ export function attachmentWarningsOf(statuses: readonly StatusReport[]): string[
   const warnings = statuses.flatMap((status) => {
     const { missing = 0, lost = 0 } = status.attachments ?? {};
     return missing > lost
-      ? [`Replica ${ownMemberOf(status)} has yet to fetch ${counted(missing - lost)}.`]
+      ? [`Replica ${status.member} has yet to fetch ${counted(missing - lost)}.`]
       : [];
   });
   const lost = Math.max(0, ...statuses.map(({ attachments }) => attachments?.lost ?? 0));

@@ -133,7 +133,7 @@ test("where rounds take all instances, commands wait for the one of an absent re
 });
 
 test("a gateway judges the others by their silence", () => {
-  const peer = { linked: true, silentSeconds: 0, executed: 98, stable: 64 };
+  const peer = { linked: true, link: null, silentSeconds: 0, executed: 98, stable: 64 };
   const peers: PeerReport[] = [
     { ...peer, replica: 1 },
     { ...peer, replica: 2, silentSeconds: 9 },

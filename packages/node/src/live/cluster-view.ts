@@ -5,7 +5,7 @@ import { attachmentWarningsOf } from "./attachment-warnings.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
 import { disagreementRemarksOf, NO_QUORUM_REMEDY, stoppedBeyondQuorum } from "./disagreement-remarks.ts";
 import { divergences } from "./divergences.ts";
-import { epochNumberOf, isGuest, memberAt, ownMemberOf } from "./epoch-of-status.ts";
+import { epochNumberOf, isGuest, memberAt } from "./epoch-of-status.ts";
 import { importWarningsOf } from "./import-warnings.ts";
 import type { ClusterFacts, ProcessReport } from "./live-report.ts";
 import { type Obstacle, obstaclesOf, SILENT_SECONDS } from "./obstacles.ts";
@@ -160,7 +160,7 @@ function replicaView(
     member,
     ...(stateOfProcess(process, known.at) ??
       stateFromOwnStatus(status) ??
-      stateInOtherEpoch(known.elsewhere.find((each) => ownMemberOf(each) === member)) ??
+      stateInOtherEpoch(known.elsewhere.find((each) => each.member === member)) ??
       stateByDigest(id, known.statuses) ??
       stateByPeers(said, process !== null)),
     executed: status?.executed ?? most(said.map(({ executed }) => executed)),
@@ -309,7 +309,7 @@ function describeStall(statuses: readonly StatusReport[]): string | null {
   );
   if (stalled === undefined) return null;
   const time = formatDuration(stalled.progress?.stalledSeconds ?? 0);
-  return `Commands wait at replica ${ownMemberOf(stalled)}, and nothing has executed for ${time}. Read the logs of the replicas.`;
+  return `Commands wait at replica ${stalled.member}, and nothing has executed for ${time}. Read the logs of the replicas.`;
 }
 
 /** The remark on whether commands execute, for a cluster that has a quorum. */
@@ -358,7 +358,7 @@ function describeInterruption(
   if (active) return null;
   // The replicas that were not asked may still serve the earlier view.
   if (statuses.length < cluster.quorum) {
-    const names = formatReplicaNames(statuses.map(ownMemberOf));
+    const names = formatReplicaNames(statuses.map(({ member }) => member));
     return `${names} ${statuses.length === 1 ? "waits" : "wait"} for replica ${member} to take over the ordering.`;
   }
   return `Replica ${member} is taking over the ordering: commands wait until it has.`;
@@ -369,7 +369,7 @@ function pendingChangeRemarks(statuses: readonly StatusReport[]): Remark[] {
   if (!change) return [];
   const unready = statuses.flatMap((status) =>
     status.change?.unready
-      ? noticeRemark(`Replica ${ownMemberOf(status)} is not ready: ${status.change.unready}.`)
+      ? noticeRemark(`Replica ${status.member} is not ready: ${status.change.unready}.`)
       : [],
   );
   return [

@@ -1,5 +1,4 @@
 import type { DisagreementReport, StatusReport } from "../observability/status-report.ts";
-import { ownMemberOf } from "./epoch-of-status.ts";
 import { formatReplicaNames } from "./wording.ts";
 
 /** What the operator of a replica that disagrees must do. */
@@ -14,7 +13,7 @@ export const NO_QUORUM_REMEDY: string =
 /** The members that have stopped because they disagree, if the others are fewer than a quorum. */
 export function stoppedBeyondQuorum(statuses: readonly (StatusReport | null)[]): number[] {
   const stopped = statuses.flatMap((status) => (status?.disagreement ? status : []));
-  return stopped.every(({ n, quorum }) => n - stopped.length < quorum) ? stopped.map(ownMemberOf) : [];
+  return stopped.every(({ n, quorum }) => n - stopped.length < quorum) ? stopped.map(({ member }) => member) : [];
 }
 
 /** Says where a replica differs, as a clause about "it". */
@@ -30,7 +29,7 @@ export function disagreementRemarksOf(statuses: readonly (StatusReport | null)[]
   const remedy = stoppedBeyondQuorum(statuses).length > 0 ? "" : ` ${DISAGREEMENT_REMEDY}`;
   return statuses.flatMap((status) =>
     status?.disagreement
-      ? `Replica ${ownMemberOf(status)} answers no calls, because ${describeDifference(status.disagreement)}.${remedy}`
+      ? `Replica ${status.member} answers no calls, because ${describeDifference(status.disagreement)}.${remedy}`
       : [],
   );
 }

@@ -1,5 +1,5 @@
 import type { StatusReport } from "../observability/status-report.ts";
-import { epochNumberOf, ownMemberOf } from "./epoch-of-status.ts";
+import { epochNumberOf } from "./epoch-of-status.ts";
 
 /**
  * Returns a message for each replica whose checkpoint digest differs from the first digest reported for the
@@ -17,7 +17,7 @@ export function divergences(statuses: readonly (StatusReport | null)[]): string[
     const other = first.get(place);
     if (other === undefined) first.set(place, status);
     else if (other.checkpoint.digest !== digest) {
-      found.push(`replicas ${ownMemberOf(other)} and ${ownMemberOf(status)} differ after slot ${seq}`);
+      found.push(`replicas ${other.member} and ${status.member} differ after slot ${seq}`);
     }
   }
   return found;

@@ -2,7 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import type { LinkReport, ThroughputLimit } from "../observability/link-report.ts";
 import type { StatusReport } from "../observability/status-report.ts";
-import { memberAt, ownMemberOf } from "./epoch-of-status.ts";
+import { memberAt } from "./epoch-of-status.ts";
 import { formatMillis, formatRate, formatReplicaNames } from "./wording.ts";
 
 /** A receiver is slow if a sender's queue for it is this much older than twice the sender's median queue. */
@@ -43,7 +43,7 @@ export function limitRemarksOf(statuses: readonly StatusReport[]): string[] {
 /** As {@link limitRemarksOf}, but empty if nothing is at its limit. */
 export function limitWarningsOf(statuses: readonly StatusReport[]): string[] {
   const limitedBy = (what: ThroughputLimit): StatusReport[] => statuses.filter(({ limit }) => limit === what);
-  const namesOf = (some: StatusReport[]): string => formatReplicaNames(some.map(ownMemberOf)).toLowerCase();
+  const namesOf = (some: StatusReport[]): string => formatReplicaNames(some.map(({ member }) => member)).toLowerCase();
   const byLinks = limitedBy("links");
   const byProcessor = limitedBy("processor");
   const remarks: string[] = [];

@@ -2,7 +2,6 @@ import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { isLow } from "../observability/disk-space.ts";
 import type { StatusReport } from "../observability/status-report.ts";
-import { ownMemberOf } from "./epoch-of-status.ts";
 import { formatReplicaNames } from "./wording.ts";
 
 /** The part of a quota or a share from which operators are warned. */
@@ -28,14 +27,14 @@ export function quotaWarningsOf(statuses: readonly StatusReport[]): string[] {
   const full = shares.filter((each) => each.bytes >= WARNED_RATIO * each.shareBytes).length;
   if (full > 0)
     warnings.push(`${full === 1 ? "1 share is" : `${full} shares are`} nearly used up: see destiny quota.`);
-  const low = statuses.filter(({ disk }) => disk && isLow(disk)).map(ownMemberOf);
+  const low = statuses.filter(({ disk }) => disk && isLow(disk)).map(({ member }) => member);
   if (low.length > 0)
     warnings.push(
       `Disk space is low at ${formatReplicaNames(low).toLowerCase()}. Delete data, or enlarge the disks.`,
     );
   const inodes = statuses
     .filter(({ disk }) => disk?.freeInodes !== undefined && isLow(disk))
-    .map(ownMemberOf);
+    .map(({ member }) => member);
   if (inodes.length > 0)
     warnings.push(
       `Few inodes are free at ${formatReplicaNames(inodes).toLowerCase()}: see df -i. Erase attachments, or delete other files.`,

@@ -1,7 +1,6 @@
 import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
 import { CLOCK_LIMITS } from "@destiny/core/replica/execution/time/local-clock";
 import type { StatusReport } from "../observability/status-report.ts";
-import { ownMemberOf } from "./epoch-of-status.ts";
 import { formatDuration, formatReplicaNames } from "./wording.ts";
 
 /** A sentence for each fault of the clocks or of the agreed time that the replicas report. */
@@ -13,7 +12,7 @@ export function timeWarningsOf(statuses: readonly StatusReport[]): string[] {
     const sizeOf = ({ time }: StatusReport): number => (time && millisOf(time)) ?? 0;
     const affected = statuses.filter((status) => sizeOf(status) > 0);
     if (affected.length === 0) return [];
-    const names = formatReplicaNames(affected.map(ownMemberOf)).toLowerCase();
+    const names = formatReplicaNames(affected.map(({ member }) => member)).toLowerCase();
     return [text(names, formatDuration(Math.round(Math.max(...affected.map(sizeOf)) / 1_000)))];
   };
   return [

@@ -1,12 +1,11 @@
 import type { StatusReport } from "../observability/status-report.ts";
-import { ownMemberOf } from "./epoch-of-status.ts";
 
 /**
  * A warning about the signers that report tier T3, and so lose their keys with their power; null if there are
  * none.
  */
 export function powerWarningOf(statuses: readonly StatusReport[], f: number): string | null {
-  const members = statuses.filter(({ trust }) => trust === "T3").map(ownMemberOf);
+  const members = statuses.filter(({ trust }) => trust === "T3").map(({ member }) => member);
   const last = members.sort((a, b) => a - b).pop();
   if (last === undefined) return null;
   const who =

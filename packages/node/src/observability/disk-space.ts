@@ -38,7 +38,7 @@ export interface DiskSpace {
   readonly roomBytes: number;
   /** Present if the free inodes, and not the free bytes, limit the room. */
   readonly freeInodes?: number;
-  /** Absent before version 0.6.0. */
+  /** What each kind of file takes. */
   readonly files?: FileUsage;
 }
 

@@ -14,7 +14,7 @@ export interface EpochReport {
   readonly service: ServiceId | null;
   /** The member numbers, by position. */
   readonly members: readonly number[];
-  /** One sentence on what the cluster survives. This field and the next are absent before version 0.3.0. */
+  /** One sentence on what the cluster survives. */
   readonly survives?: string | undefined;
   /** How to get a cluster that survives an intruder; null if this cluster survives one. */
   readonly advice?: string | null | undefined;

@@ -18,7 +18,7 @@ export interface LinkReport {
 /** What keeps a replica from doing more at present; null if neither does. */
 export type ThroughputLimit = "links" | "processor" | null;
 
-/** Null for a link that is down or not measured, such as one to a version before 0.5.0. */
+/** Null for a link that is down or not measured. */
 export function linkReportOf({
   isUp,
   roundTrip,

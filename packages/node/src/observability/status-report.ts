@@ -24,8 +24,8 @@ import type { AttachmentStatus, NodeStatus, SignerInForce } from "./node-status.
 export interface PeerReport {
   readonly replica: ReplicaId;
   readonly linked: boolean;
-  /** Null while the link is down or not measured. Absent before version 0.5.0. */
-  readonly link?: LinkReport | null;
+  /** Null while the link is down or not measured. */
+  readonly link: LinkReport | null;
   /** Seconds since the last frame from the peer. Peers send at least one frame per second. */
   readonly silentSeconds: number;
   /** Last slot of the global order that the peer reports as executed; null before its first report. */
@@ -68,19 +68,19 @@ export interface ChangeReport {
 
 /**
  * The response of `GET /status`: plain JSON, with digests in hex. Replicas are named by their positions in
- * the epoch, and slots of the global order count from the genesis. Versions without epochs lack `member`,
- * `role`, `epoch`, `engine`, `services` and `change`.
+ * the epoch, and slots of the global order count from the genesis. A replica that has stopped after a
+ * disagreement reports no `limit`, `progress`, `time`, `quota` and `importing`.
  */
 export interface StatusReport
   extends Partial<Pick<MachineReport, "role" | "engine" | "services" | "outsideRealm">> {
   readonly replica: ReplicaId;
   /** The number by which operators know the replica. It equals `replica` until a member is removed. */
-  readonly member?: number;
+  readonly member: number;
   readonly epoch?: EpochReport | undefined;
   readonly change?: ChangeReport | null;
   readonly queries?: QueryReport | undefined;
   readonly nearWorkLimit?: readonly RecentShare[] | undefined;
-  /** The query with the most watchers first. Absent up to version 0.8.0. */
+  /** The query with the most watchers first. */
   readonly liveQueries?: readonly LiveQueryReport[] | undefined;
   readonly cluster: string;
   readonly protocol: string;
@@ -94,15 +94,12 @@ export interface StatusReport
   readonly trust: TrustTier;
   /** Boot epoch of the trusted signer, which changes when the signer loses its state (hybster.md 10.1). */
   readonly bootEpoch: number;
-  /**
-   * Whether this replica's signer is external. Versions without external signers lack this field and the next
-   * two.
-   */
-  readonly externalSigner?: boolean;
+  /** Whether this replica's signer is external. */
+  readonly externalSigner: boolean;
   /** The signer in force for each position. */
-  readonly signers?: readonly SignerInForce[];
+  readonly signers: readonly SignerInForce[];
   /** Why this replica's new external signer cannot be admitted yet; null if no approval is missing. */
-  readonly awaitedApproval?: string | null;
+  readonly awaitedApproval: string | null;
   /** How many signers were admitted again in this epoch, as far as this replica has executed. */
   readonly configuration: number;
   /**
@@ -121,7 +118,7 @@ export interface StatusReport
   readonly links: readonly ReplicaId[];
   /** Each peer, as this replica sees it. */
   readonly peers: readonly PeerReport[];
-  /** What limits this replica's throughput now. Absent before version 0.5.0. */
+  /** What limits this replica's throughput now. */
   readonly limit?: ThroughputLimit;
   /** Last slot of the global order that is executed. */
   readonly executed: number;
@@ -141,33 +138,33 @@ export interface StatusReport
   /** Progress of the state transfer, in pages; null if there is no transfer. */
   readonly transfer: TransferProgress | null;
   readonly clients: number;
-  /** The places for calls, and who waits for one. Absent up to version 0.7.0. */
+  /** The places for calls, and who waits for one. */
   readonly gate?: GateStatus | undefined;
   readonly queuedBytes: number;
   readonly instances: readonly InstanceStatus[];
   /** Counts of refused input from peers and clients, keyed by `peer reason`. */
   readonly refused: Readonly<Record<string, number>>;
-  /** Slots from one checkpoint to the next. Absent before version 0.3.0. */
-  readonly checkpointPeriod?: number;
-  /** For how long execution and checkpoints have stood still. Absent before version 0.3.0. */
+  /** Slots from one checkpoint to the next. */
+  readonly checkpointPeriod: number;
+  /** For how long execution and checkpoints have stood still. */
   readonly progress?: ProgressReport;
-  /** The agreed time, and what waits for it. Absent before version 0.3.0. */
+  /** The agreed time, and what waits for it. */
   readonly time?: TimeStatus;
-  /** The collections whose conversions or indexes are unfinished. Absent before version 0.4.0. */
-  readonly conversions?: readonly ConversionReport[];
+  /** The collections whose conversions or indexes are unfinished. */
+  readonly conversions: readonly ConversionReport[];
   /** The size of the state and its limits. */
   readonly quota?: QuotaStatus | undefined;
-  /** The cache of the state. `hitRate` is from 0 to 1, or null before any access. Absent up to version 0.6.0. */
+  /** The cache of the state. `hitRate` is from 0 to 1, or null before any access. */
   readonly cache?: (CacheUsage & { readonly hitRate: number | null }) | undefined;
-  /** Whether an unfinished import has closed the store. Absent up to version 0.5.0. */
+  /** Whether an unfinished import has closed the store. */
   readonly importing?: boolean | undefined;
   readonly issuers?: readonly IssuerUsage[] | undefined;
-  /** The disk of the data folder; null while unknown. Absent before version 0.5.0. */
-  readonly disk?: DiskSpace | null;
+  /** The disk of the data folder; null while unknown. */
+  readonly disk: DiskSpace | null;
   /** Absent before the first upload. */
   readonly attachments?: AttachmentStatus | undefined;
-  /** Whether the native addon is in use. Absent before version 0.3.0. */
-  readonly nativeCode?: boolean;
+  /** Whether the native addon is in use. */
+  readonly nativeCode: boolean;
   /** Present if the replica has stopped because it differs from its peers. */
   readonly disagreement?: DisagreementReport;
 }
@@ -184,7 +181,7 @@ export interface StatusSurroundings {
   readonly keyValue: boolean;
   readonly silentSeconds: (peer: ReplicaId) => number;
   readonly checkpointPeriod: number;
-  readonly progress: ProgressReport;
+  readonly progress?: ProgressReport;
   readonly queries?: QueryReport | undefined;
   readonly nearWorkLimit?: readonly RecentShare[] | undefined;
   readonly liveQueries?: readonly LiveQueryReport[] | undefined;

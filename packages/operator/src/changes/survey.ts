@@ -55,7 +55,7 @@ export interface Survey extends Basis {
   readonly programs?: readonly (Pick<
     MachineReport,
     "services" | "loadedDigest" | "effects" | "outsideRealm" | "sharingGlobals" | "unreadyForRaise"
-  > & { readonly member?: number })[];
+  > & { readonly member: number })[];
 }
 
 /**

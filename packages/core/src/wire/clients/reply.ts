@@ -82,7 +82,7 @@ export const OutcomeCode = {
   Returned: 10,
   /** The text is a `UserRefusal`. */
   UserRefused: 11,
-  /** The caller lacks the role that the text names. Only for a service with the rules "0.7". */
+  /** The caller lacks the role that the text names. */
   Forbidden: 12,
 } as const;
 export type OutcomeCode = (typeof OutcomeCode)[keyof typeof OutcomeCode];
