@@ -9,10 +9,8 @@ const ROWS_MAX = 10;
 const CELL_LENGTH_MAX = 60;
 
 /** The queries with the most watchers, each at the replica that has the most. Empty if nobody watches. */
-export function liveQueryTable(
-  reports: readonly Pick<StatusReport, "member" | "liveQueries">[],
-): string {
-  const all = reports.flatMap(({ replica, member = replica, liveQueries }) =>
+export function liveQueryTable(reports: readonly Pick<StatusReport, "member" | "liveQueries">[]): string {
+  const all = reports.flatMap(({ member, liveQueries }) =>
     [liveQueries]
       .flat()
       .filter(isWellFormed)

@@ -20,7 +20,7 @@ function inForce(...bootEpochs: number[]): Pick<StatusReport, "signers"> {
 
 function status(replica: number, changes: Partial<StatusReport> = {}): StatusReport {
   const own = { trust: "T2", bootEpoch: 70 + replica, configuration: 0, admittedWith: 0 };
-  return { replica, ...own, ...inForce(70, 71, 72), ...changes } as StatusReport;
+  return { replica, member: replica, ...own, ...inForce(70, 71, 72), ...changes } as StatusReport;
 }
 
 function text(genesis: Genesis, ...statuses: (StatusReport | null)[]): string {

@@ -65,8 +65,6 @@ export interface MachineReport {
   readonly loadedDigest?: string | undefined;
   /** The versions that may run outside their realm. */
   readonly outsideRealm?: readonly string[] | undefined;
-  /** Why the machine would not be ready for a raise that keeps the version in force. */
-  readonly unreadyForRaise?: string | undefined;
   /** The later versions that come from a version file of 0.7.0. */
   readonly sharingGlobals?: readonly string[] | undefined;
   /**

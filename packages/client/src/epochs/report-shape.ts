@@ -50,7 +50,6 @@ const report = objectOf({
   programDigest: optionalDigest,
   loadedDigest: optionalDigest,
   outsideRealm: optionalVersions,
-  unreadyForRaise: (value) => (value === undefined ? value : sentence(value)),
   effects: optionalVersions,
   sharingGlobals: optionalVersions,
   signers: listOf(

@@ -5,9 +5,7 @@ export function attachmentWarningsOf(statuses: readonly StatusReport[]): string[
   const counted = (count: number): string => `${count} attachment${count === 1 ? "" : "s"}`;
   const warnings = statuses.flatMap((status) => {
     const { missing = 0, lost = 0 } = status.attachments ?? {};
-    return missing > lost
-      ? [`Replica ${status.member} has yet to fetch ${counted(missing - lost)}.`]
-      : [];
+    return missing > lost ? [`Replica ${status.member} has yet to fetch ${counted(missing - lost)}.`] : [];
   });
   const lost = Math.max(0, ...statuses.map(({ attachments }) => attachments?.lost ?? 0));
   if (lost > 0)

@@ -22,9 +22,16 @@ function status(replica: number, changes: Partial<StatusReport> = {}): StatusRep
   const well = { executed: 100, stable: 64, lag: 0, transfer: null, admittedWith: 0, instances: instances() };
   const peers = [0, 1, 2]
     .filter((peer) => peer !== replica)
-    .map((peer) => ({ replica: peer, linked: true, silentSeconds: 0, executed: null, stable: null }));
+    .map((peer) => ({
+      replica: peer,
+      linked: true,
+      link: null,
+      silentSeconds: 0,
+      executed: null,
+      stable: null,
+    }));
   const facts = { n: N, f: 1, quorum: 2, checkpoint: { seq: 64, digest: "aa" } };
-  return { replica, peers, ...facts, ...well, ...changes } as StatusReport;
+  return { replica, member: replica, peers, ...facts, ...well, ...changes } as StatusReport;
 }
 
 /** A status whose two peers have sent nothing for so many seconds. */

@@ -13,7 +13,9 @@ export const NO_QUORUM_REMEDY: string =
 /** The members that have stopped because they disagree, if the others are fewer than a quorum. */
 export function stoppedBeyondQuorum(statuses: readonly (StatusReport | null)[]): number[] {
   const stopped = statuses.flatMap((status) => (status?.disagreement ? status : []));
-  return stopped.every(({ n, quorum }) => n - stopped.length < quorum) ? stopped.map(({ member }) => member) : [];
+  return stopped.every(({ n, quorum }) => n - stopped.length < quorum)
+    ? stopped.map(({ member }) => member)
+    : [];
 }
 
 /** Says where a replica differs, as a clause about "it". */

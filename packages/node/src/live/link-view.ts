@@ -43,7 +43,8 @@ export function limitRemarksOf(statuses: readonly StatusReport[]): string[] {
 /** As {@link limitRemarksOf}, but empty if nothing is at its limit. */
 export function limitWarningsOf(statuses: readonly StatusReport[]): string[] {
   const limitedBy = (what: ThroughputLimit): StatusReport[] => statuses.filter(({ limit }) => limit === what);
-  const namesOf = (some: StatusReport[]): string => formatReplicaNames(some.map(({ member }) => member)).toLowerCase();
+  const namesOf = (some: StatusReport[]): string =>
+    formatReplicaNames(some.map(({ member }) => member)).toLowerCase();
   const byLinks = limitedBy("links");
   const byProcessor = limitedBy("processor");
   const remarks: string[] = [];

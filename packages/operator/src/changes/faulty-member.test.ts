@@ -70,7 +70,7 @@ test("a late cancellation says that the change has taken effect", () => {
 
 test("an upgrade names the program that most members have, and the difference shows its digest", () => {
   const programsOf = (...digests: string[]) => ({
-    programs: digests.map((loadedDigest) => ({ services: [second], loadedDigest })),
+    programs: digests.map((loadedDigest, member) => ({ member, services: [second], loadedDigest })),
   });
   expect(reportedProgramOf(programsOf(B, A, A), "2")).toBe(A);
   expect(() => reportedProgramOf(programsOf(B, A), "2")).toThrow("--program FILE");
@@ -90,7 +90,7 @@ test("an upgrade that names no digest says so", () => {
 test("one member neither ends nor resumes the counting of collections", () => {
   const uncounted = upgraded(current, { isOutsideRealm: true });
   const after = (from: typeof current, reports: string[][], service?: typeof second) => {
-    const programs = reports.map((outsideRealm) => ({ services: [second], outsideRealm }));
+    const programs = reports.map((outsideRealm, member) => ({ member, services: [second], outsideRealm }));
     const isOutsideRealm = isReportedOutside({ current: from, programs }, service?.version);
     return upgraded(from, { service, isOutsideRealm }).parameters.uncountedCollections;
   };

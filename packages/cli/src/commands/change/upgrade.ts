@@ -1,6 +1,6 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
-import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
+import { parametersOf } from "@destiny/node/genesis/genesis";
 import {
   isReportedOutside,
   isReportedSharing,
@@ -20,9 +20,8 @@ import { type ChangeOptions, withDraftOptions } from "../../change/change-option
 import { runChange } from "../../change/run-change.ts";
 import { forecastWork } from "../../change/work-forecast.ts";
 import { whole } from "../../options/options.ts";
-import { Failure, UsageError } from "../../output/failure.ts";
+import { UsageError } from "../../output/failure.ts";
 import { note } from "../../output/print.ts";
-import { printable } from "../../output/user-text.ts";
 
 const EXAMPLES = `
 Examples:
@@ -74,21 +73,10 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
         : isReportedSharing(survey, service?.version),
     } as const;
     const next = upgraded(survey.current, intent);
-    checkRaise(survey, next, options);
     for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
     for (const line of await forecastWork(survey, next, options)) note(line);
     return intent;
   });
-}
-
-/** Refuses a raise for which a required member reports that it would not become ready. */
-function checkRaise({ current, programs = [] }: Survey, next: Genesis, { without }: UpgradeOptions): void {
-  const isRaise = parametersOf(next).featureLevel > parametersOf(current).featureLevel;
-  if (!isRaise || next.service?.version !== current.service?.version) return;
-  const reasons = programs
-    .filter(({ member = -1, unreadyForRaise }) => unreadyForRaise && !without?.includes(member))
-    .map(({ member, unreadyForRaise }) => printable(`replica ${member} is not ready: ${unreadyForRaise}`));
-  if (reasons.length > 0) throw new Failure(["the feature level is not raised", ...reasons].join("\n  "));
 }
 
 /** Undefined for a raise alone, which leaves the counting of collections as it is. */
