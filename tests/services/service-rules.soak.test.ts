@@ -65,7 +65,7 @@ test("a raise changes no result, and the next version needs no rules", async () 
   const { local, db, v2 } = await raised();
   await succeeds("upgrade", "--dir", local.directory, "--service", "2");
   expect(local.genesis.parameters.versionLevel).toBe(NEWEST_FEATURE_LEVEL);
-  expect(await v2(db).find("%63onstructor")).toEqual(["function", true]);
+  expect(await v2(db).find("%63onstructor")).toEqual(["undefined", true]);
   await expect(v2(db).format()).rejects.toThrow("toLocaleString() cannot be used");
   await expect(v2(db).mode()).rejects.toThrow("NODE_ENV cannot be used");
   expect(await v2(db).packageMode()).toBe("production");
