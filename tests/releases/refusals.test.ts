@@ -20,7 +20,7 @@ function contentsOf(folder: string): string[] {
 async function expectRefusal(cause: string, ...args: string[]): Promise<void> {
   const { code, stderr } = await destiny(...args);
   expect([code, stderr], args.join(" ")).toEqual([2, expect.stringContaining(cause)]);
-  expect(stderr).toMatch(/ migrate --check \S+\n$/);
+  expect(stderr).toMatch(/ migrate --check \S+( with the service's --program)?\n$/);
 }
 
 async function check(...args: string[]) {

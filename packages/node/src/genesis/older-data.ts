@@ -42,9 +42,10 @@ export class OlderDataError extends ConfigurationError {
 
   /** `path` is what the user can give to `destiny migrate --check`. */
   constructor(path: string | undefined, causes: readonly BridgeCause[]) {
+    const program = causes.some(({ kind }) => kind === "rules") ? " with the service's --program" : "";
     super(
       `${path ?? "the data"} must be migrated before this version of Destiny can run it: ` +
-        `${causes.map(({ text }) => text).join("; ")}. To see the steps, run destiny migrate --check ${path ?? "on it"}`,
+        `${causes.map(({ text }) => text).join("; ")}. To see the steps, run destiny migrate --check ${path ?? "on it"}${program}`,
     );
     this.causes = causes;
   }

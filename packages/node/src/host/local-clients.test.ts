@@ -3,6 +3,7 @@ import { openClient } from "@destiny/client/calls/open-client";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { encodeOutcome, RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -20,6 +21,7 @@ const CLUSTER: ClusterDescription = {
   faults: FaultModel.hybrid(3),
   replyScheme: { kind: "plain" },
   pipeline: 8,
+  featureLevel: NEWEST_FEATURE_LEVEL,
 };
 const OPERATION = Uint8Array.of(0, 7);
 

@@ -17,7 +17,7 @@ import { StateChecksums } from "../host/replay/state-checksums.ts";
 import { ServiceVersions } from "../versions/service-versions.ts";
 import { WatchedService } from "./watched-service.ts";
 
-const FUNCTIONS_MAX = 25;
+const FUNCTIONS_MAX = 26;
 const parameters = defaultParameters(3);
 const content = `import { collection, defineService } from "destiny";
   export default defineService({ name: "deep", collections: { rows: collection() },

@@ -18,6 +18,7 @@ function logOf(text: string): string {
 
 test("the last line of a log is shown as plain text, without stack traces", () => {
   expect(lastLineOf(logOf("one\ndestiny: port 7 is in use\n\n"))).toBe("port 7 is in use");
+  expect(lastLineOf(logOf("destiny: no module a\nDid you mean b?\n"))).toBe("no module a Did you mean b?");
   expect(lastLineOf(logOf('{"level":"fatal","msg":"the replica failed"}\n'))).toContain("the replica failed");
   expect(lastLineOf(logOf('{"err":{"message":"the disk is full"},"msg":"the replica failed"}\n'))).toBe(
     "the replica failed: the disk is full",
