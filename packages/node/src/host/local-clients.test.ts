@@ -54,9 +54,9 @@ async function bed(isTrusted: boolean) {
   };
   const next = (): Promise<Request> =>
     vi.waitFor(() => present(requests.shift(), "a request"), { interval: 1, timeout: 60_000 });
-  const execute = ({ client, timestamp }: Request): boolean => {
+  const execute = ({ client, timestamp, digest }: Request): boolean => {
     const results = [encodeOutcome({ ok: true, result: Uint8Array.of(1) })];
-    return local.send({ type: "plain", client, timestamp, seq: 5, entry: 0, results });
+    return local.send({ type: "plain", client, timestamp, digest, seq: 5, entry: 0, results });
   };
   const serve = (epoch = 0) => local.serve({ epoch, id: 0, replica, driver });
   return { local, client, dialled, requests, next, execute, serve, gate: replica.gate };
@@ -70,23 +70,28 @@ test("a trusted replica's execution answers a request, which needs no connection
   expect(request).toMatchObject({ valid: true, operations: [OPERATION] });
   execute(request);
   expect(await reply).toMatchObject({ seq: 5, proof: null, outcomes: [{ ok: true }] });
-  expect([local.trusts(client.id), dialled.has(0)]).toEqual([true, false]);
+  expect([local.trusts(request.client), dialled.has(0)]).toEqual([true, false]);
 });
 
 test("the gate forgets a client that closes", async () => {
-  const { client, serve, gate } = await bed(true);
+  const { client, next, execute, serve, gate } = await bed(true);
   serve();
+  const reply = client.submit(OPERATION);
+  const request = await next();
+  execute(request);
+  await reply;
   await client.close();
-  expect(gate.forget.mock.calls).toEqual([[client.id]]);
+  expect(gate.forget.mock.calls).toEqual([[request.client]]);
 });
 
 test("without trust, the reply of the client's own replica does not suffice", async () => {
   const { local, client, next, execute, serve } = await bed(false);
   serve();
   const reply = client.submit(OPERATION, { deadlineMillis: 100 });
-  expect(execute(await next())).toBe(true);
+  const request = await next();
+  expect(execute(request)).toBe(true);
   await expect(reply).rejects.toMatchObject({ name: "DeadlineError", sent: true });
-  expect(local.trusts(client.id)).toBe(false);
+  expect(local.trusts(request.client)).toBe(false);
 });
 
 test("a trusted replica's refusal alone does not end a request", async () => {
@@ -97,7 +102,7 @@ test("a trusted replica's refusal alone does not end a request", async () => {
   const { timestamp } = request;
   local.send({
     type: "refusal",
-    client: client.id,
+    client: request.client,
     timestamp,
     code: RefusalCode.NotAdmitted,
     coordinator: 0,
