@@ -52,7 +52,7 @@ export async function copyCluster(from: string, to: string): Promise<void> {
     const how = { recursive: true, dereference: true, mode: constants.COPYFILE_FICLONE, filter: isCopied };
     await cp(from, to, how);
     for (const entry of await readdir(to, { recursive: true, withFileTypes: true }))
-      if (entry.isFile()) await syncPath(join(entry.parentPath, entry.name));
+      await syncPath(join(entry.parentPath, entry.name));
   } catch (error) {
     throw new ConfigurationError(
       `${from} cannot be copied (${errorText(error)}): choose an --out that can be written, with room for the whole cluster`,
