@@ -1,5 +1,5 @@
 // `destiny migrate` with the packed bridge. migration.soak.test.ts migrates all samples.
-import { existsSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, utimesSync, writeFileSync } from "node:fs";
 import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
 import { expect, test } from "vitest";
 import { destiny } from "../support/command.ts";
@@ -22,6 +22,9 @@ test("a service of 0.5.0 passes all steps, also if the migration is killed in th
   expect(await killMigration(args, (output) => /into force.*approved by/s.test(output))).not.toBeNull();
   expect(await done(...args)).toContain("is migrated, and has feature level 9");
   await checkCluster(samples, cluster, { directory: samples.at(`migrated/${cluster.name}`) });
+
+  // The project has the files of both versions, on which the next one is built.
+  expect(readdirSync(samples.at("versions")).filter((name) => name.startsWith("orders-"))).toHaveLength(2);
 
   expect(await destiny(...args)).toMatchObject({ code: 0, stderr: "" });
   // A copy lacks what the original has executed since.

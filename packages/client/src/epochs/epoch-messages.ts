@@ -67,6 +67,8 @@ export interface MachineReport {
   readonly outsideRealm?: readonly string[] | undefined;
   /** The later versions that come from a version file of 0.7.0. */
   readonly sharingGlobals?: readonly string[] | undefined;
+  /** The later versions that can come into force only after the feature level is raised. */
+  readonly needingRaise?: readonly string[] | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
    * or null if the member still has the signer that the epoch's description names.

@@ -52,6 +52,7 @@ const report = objectOf({
   outsideRealm: optionalVersions,
   effects: optionalVersions,
   sharingGlobals: optionalVersions,
+  needingRaise: optionalVersions,
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),

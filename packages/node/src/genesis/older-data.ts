@@ -77,6 +77,13 @@ export function flawOfNextRules(versions: readonly VersionRules[], next: Genesis
   return `${flaw}: write rules: "0.7" into it. A version that comes into force after destiny upgrade has raised the level needs no such line`;
 }
 
+/** Those of the `later` versions that can come into force only after a raise: one without rules, and all after it. */
+export function versionsNeedingRaise(later: readonly VersionRules[], epoch: Genesis): string[] {
+  if (parametersOf(epoch).featureLevel >= DEFAULT_RULES_LEVEL) return [];
+  const first = later.findIndex(({ rules }) => rules === undefined);
+  return first < 0 ? [] : later.slice(first).flatMap(({ version }) => version ?? []);
+}
+
 /** Whether an epoch runs a service of a user. An epoch that names no service is taken to run the store. */
 export function runsOwnService({ service }: Genesis): boolean {
   return service !== undefined && !isSameService(service, KEY_VALUE);

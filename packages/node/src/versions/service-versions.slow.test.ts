@@ -353,6 +353,7 @@ test("below level 10, no version without rules comes into force or converts data
   const last = defineService({ ...shared, version: 3, rules: "0.7", previous: unnamed });
   const versions = versionsOf(last);
   versions.open(await atLevel9(0, first));
+  expect(versions.places.needingRaise).toEqual(["2", "3"]);
   for (const version of [unnamed, last]) {
     const next = await atLevel9(1, version);
     expect(versions.readiness(next)).toContain('version 2 of the service "count" names no rules');

@@ -32,7 +32,12 @@ import { EDIT_REFUSED, type ServiceEdit } from "@destiny/runtime/upgrades/edits/
 import { applyAccessRules, notKeyValueStoreError } from "../genesis/access-rules.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { type Genesis, parametersOf } from "../genesis/genesis.ts";
-import { flawOfNextRules, refuseOlderData, rulesOfProgram } from "../genesis/older-data.ts";
+import {
+  flawOfNextRules,
+  refuseOlderData,
+  rulesOfProgram,
+  versionsNeedingRaise,
+} from "../genesis/older-data.ts";
 import { EpochPreparation } from "./epoch-preparation.ts";
 import { ProgramVersions } from "./program-versions.ts";
 import { preparedVersionError, TRIAL_FAILED } from "./version-errors.ts";
@@ -111,12 +116,18 @@ export class ServiceVersions {
   }
 
   /** Where the running version and the later ones would run after an upgrade, and what that upgrade would do. */
-  get places(): ForeseenPlaces & { readonly effects?: string[] } {
+  get places(): ForeseenPlaces & { readonly effects?: string[]; readonly needingRaise?: string[] } {
     const open = this.#runningEpoch;
     if (open === null) return { outsideRealm: [] };
     const line = this.#own.line.slice(open.place);
     const effects = line.length > 1 && { effects: open.preparation.effectsOf(line) };
-    return { ...foreseePlaces([open.version, ...line.slice(1)]), ...effects };
+    const later = line.slice(1);
+    const needingRaise = versionsNeedingRaise(later, open.genesis);
+    return {
+      ...foreseePlaces([open.version, ...later]),
+      ...effects,
+      ...(needingRaise.length > 0 && { needingRaise }),
+    };
   }
 
   /** For each version, the most work of a call; null without such a limit. */

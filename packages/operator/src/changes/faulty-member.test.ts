@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { draftNext } from "./draft.ts";
 import { checkProposal, checkReachable, propose, proposeCancellation } from "./plan.ts";
 import { digestOfProposal } from "./proposal.ts";
-import { isReportedOutside, reportedProgramOf } from "./reported-program.ts";
+import { checkNeedsNoRaise, isReportedOutside, reportedProgramOf } from "./reported-program.ts";
 import { describeDifference } from "./review/difference.ts";
 import { seatsOf } from "./seats.ts";
 import { withUsableStandbyKeys } from "./standby-keys.ts";
@@ -79,6 +79,15 @@ test("an upgrade names the program that most members have, and the difference sh
   expect(draftNext(surveyAfter(survey, upgrade), intent).programDigest).toBe(A);
   expect(() => upgraded(upgrade, { service: second, programDigest: B })).toThrow("a new version");
   expect(upgraded(upgrade, { service: second, programDigest: B, sourceDigest: A }).programDigest).toBe(B);
+});
+
+test("an upgrade is refused if f + 1 members say that its version needs a raise, and not for one", () => {
+  const checkWith = (...reports: string[][]) => {
+    const programs = reports.map((needingRaise, member) => ({ member, services: [second], needingRaise }));
+    return () => checkNeedsNoRaise({ current, programs }, "2");
+  };
+  expect(checkWith(["2"], [], ["3"])).not.toThrow();
+  expect(checkWith(["2"], ["2", "3"], [])).toThrow("first run destiny upgrade without a version");
 });
 
 test("an upgrade that names no digest says so", () => {

@@ -29,6 +29,18 @@ export function isReportedSharing(
   return sharing.length >= faultsOfGenesis(current).oneCorrect;
 }
 
+/** Throws {@link ChangeError} if f + 1 members would never be ready for a version at the present feature level. */
+export function checkNeedsNoRaise(
+  { programs = [], current }: Pick<Survey, "programs" | "current">,
+  version = "",
+): void {
+  const unready = programs.filter(({ needingRaise }) => needingRaise?.includes(version));
+  if (unready.length < faultsOfGenesis(current).oneCorrect) return;
+  throw new ChangeError(
+    `version ${version}, or a version that it skips, names no rules, which needs a higher feature level: first run destiny upgrade without a version`,
+  );
+}
+
 /**
  * The digest of the program that most members with this version of the service report; undefined if they
  * report none. Throws {@link ChangeError} if two programs are equally frequent. A member that lies about its

@@ -54,7 +54,7 @@ export interface Survey extends Basis {
   /** The programs of the members that answer. */
   readonly programs?: readonly (Pick<
     MachineReport,
-    "services" | "loadedDigest" | "effects" | "outsideRealm" | "sharingGlobals"
+    "services" | "loadedDigest" | "effects" | "outsideRealm" | "sharingGlobals" | "needingRaise"
   > & { readonly member: number })[];
 }
 

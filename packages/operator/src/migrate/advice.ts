@@ -20,6 +20,8 @@ const NEXT_VERSION_STEP =
   "and delete previous and the old conversions, which would run twice. A version that is no whole number names previous instead. " +
   "Test it, because calls now have a limit of work. Build it, restart the replicas with its file one at a time, " +
   "and run destiny upgrade --program FILE.";
+const KEEP_THE_LINE =
+  'If you have deleted the line rules: "0.7" from the running version, put it back, and check again. Never add it to a version that has run without it.';
 const CHECKPOINT_STEP =
   "Wait until destiny status shows no background work but failed entries. Then run destiny export, which takes a checkpoint.";
 
@@ -52,6 +54,7 @@ function adviceForReplicas(findings: Findings, path: string): Advice {
       "Install this version one replica at a time, and run destiny upgrade.",
     ],
     remarks: [
+      ...(has(causes, "rules") ? [KEEP_THE_LINE] : []),
       kind === "cluster"
         ? `On one machine, this command takes the bridge's steps on a copy: destiny migrate --dir ${path} --out NEW ${optionsOf(bridges)}${next}`
         : `If the other replicas have taken these steps without this one, ${rejoin(path)}.`,

@@ -19,7 +19,7 @@ import { checkSelfContained, copyCluster, isInside } from "./copy-cluster.ts";
 import { Crossing } from "./crossing.ts";
 import { examine, type Findings } from "./findings.ts";
 import { memberFolders, programOfReplicas } from "./members.ts";
-import { installNext, type NextProgram, prepareNext } from "./next-program.ts";
+import { installNext, keepNext, type NextProgram, prepareNext } from "./next-program.ts";
 import { fingerprintOf, type MigrationRecord, readRecord, writeRecord } from "./record.ts";
 
 /** What is migrated, and with what. All paths are absolute. */
@@ -74,6 +74,7 @@ export async function migrate(plan: MigrationPlan): Promise<Genesis> {
     }).run();
   }
   const epoch = await startOnce(plan, next?.file ?? program);
+  if (built !== undefined) keepNext(built, log);
   writeRecord(out, { ...record, stage: "done" });
   return epoch;
 }

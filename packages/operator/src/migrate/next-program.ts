@@ -16,6 +16,8 @@ export interface NextProgram {
   readonly service: ServiceId;
   /** A version file, or the module of a service that cannot be built. */
   readonly file: string;
+  /** Where the project keeps the version file, if the migration has built it. */
+  readonly projectFile?: string | undefined;
 }
 
 /** What {@link prepareNext} works with. */
@@ -56,7 +58,24 @@ export async function prepareNext(bridge: Bridge, sources: NextSources): Promise
       `${next} has version ${version} of "${name}", which does not follow the running version${running ? ` ${running.version}` : ""}: ` +
         "raise version to the next whole number, or name the running version as previous",
     );
-  return { service: { name, version }, file };
+  const service = { name, version };
+  if (file === next) return { service, file };
+  const projectFile = builtPathOf(next, service);
+  if (existsSync(projectFile) && readVersion(projectFile).digest !== readVersion(file).digest)
+    throw new ConfigurationError(
+      `${projectFile} has other code than ${next}: delete that file, or give it to --next`,
+    );
+  return { service, file, projectFile };
+}
+
+/** Saves the version that has come into force in the project, whose later versions are built on it. */
+export function keepNext({ file, projectFile }: NextProgram, log: NextSources["log"]): void {
+  if (projectFile !== undefined && !existsSync(projectFile)) keepBuilt(projectFile, file, log);
+}
+
+function keepBuilt(path: string, built: string, log: NextSources["log"]): void {
+  writeBuilt(path, textOf(built));
+  log(`wrote ${path}: commit it, because later versions are built on it`);
 }
 
 /** Moves a built next version into a cluster's folder, so that the replicas need no sources. Returns what they run. */
@@ -79,8 +98,7 @@ async function keepRunningVersion(bridge: Bridge, sources: NextSources): Promise
   const { service, digest } = readVersion(built);
   const path = builtPathOf(next, service);
   if (!existsSync(path)) {
-    writeBuilt(path, textOf(built));
-    log(`wrote ${path}: commit it, because later versions are built on it`);
+    keepBuilt(path, built, log);
   } else if (readVersion(path).digest !== digest) {
     throw new ConfigurationError(
       `${path} has other code than ${program}: give --program the one that the cluster runs, and delete that file if it is not the one`,

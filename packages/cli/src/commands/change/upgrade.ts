@@ -2,6 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import {
+  checkNeedsNoRaise,
   isReportedOutside,
   isReportedSharing,
   reportedProgramOf,
@@ -62,6 +63,7 @@ export function upgradeCommand(): Command {
 async function upgrade(options: UpgradeOptions): Promise<void> {
   await runChange(options, async (survey) => {
     const service = await serviceOf(survey, options);
+    checkNeedsNoRaise(survey, service?.version);
     const intent = {
       type: "upgrade",
       service,
