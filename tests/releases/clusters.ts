@@ -167,11 +167,7 @@ export function keyOptionsOf({ at }: Samples, { keys }: SampleCluster): string[]
 }
 
 /** The program that a migrated cluster in `directory` runs. */
-export function migratedProgramOf(
-  { at }: Samples,
-  cluster: SampleCluster,
-  directory: string,
-): string | undefined {
+function migratedProgramOf({ at }: Samples, cluster: SampleCluster, directory: string): string | undefined {
   const { program, next } = cluster;
   if (next === undefined) return program && at(program);
   return `${directory}/versions/${shortNameOf(cluster)}-${next.version}.json`;

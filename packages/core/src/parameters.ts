@@ -136,7 +136,7 @@ export interface Parameters {
    * The feature level, which says which changes to results, digests and messages apply. It is 1 if absent.
    */
   readonly featureLevel?: number | undefined;
-  /** The feature level at which the version of a user's service came into force. See {@link versionLevelOf}. */
+  /** The feature level at which the version of a user's service came into force. */
   readonly versionLevel?: number | undefined;
   /** Occurs in stored descriptions of epochs, and has no effect. */
   readonly serviceLevel?: number | undefined;

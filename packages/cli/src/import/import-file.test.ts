@@ -225,7 +225,8 @@ test.for(["cluster", "folder"])(
   "the %s alone knows the rows of a corrected, sorted and longer file",
   async (place) => {
     const scene = Object.assign(new Scene(), { refuses: [300, 1_400] });
-    if (place === "folder") scene.note = async (_name, _roles, text) => ({ ok: true, result: Buffer.from(text) });
+    if (place === "folder")
+      scene.note = async (_name, _roles, text) => ({ ok: true, result: Buffer.from(text) });
     await scene.killAfter(20);
     await scene.run();
     Object.assign(scene, { caller: "bob", refuses: [] });

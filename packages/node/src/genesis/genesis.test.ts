@@ -1,4 +1,3 @@
-import { describeCluster } from "./describe-cluster.ts";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,6 +8,7 @@ import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { describeCluster } from "./describe-cluster.ts";
 import { clusterOf, type Genesis, parametersOf, preambleOf } from "./genesis.ts";
 import { checkSubsystem, openSchemes } from "./open-schemes.ts";
 import { parseGenesis, readGenesis } from "./read-genesis.ts";
@@ -95,7 +95,12 @@ test("the description for clients has the fields of its epoch's level, because h
     const described = describeCluster({ ...genesis, parameters: { ...genesis.parameters, featureLevel } });
     return ["featureLevel", "hostKeys"].filter((name) => name in described);
   };
-  expect([3, 4, 5, 6].map(fieldsAt)).toEqual([[], ["featureLevel"], ["featureLevel"], ["featureLevel", "hostKeys"]]);
+  expect([3, 4, 5, 6].map(fieldsAt)).toEqual([
+    [],
+    ["featureLevel"],
+    ["featureLevel"],
+    ["featureLevel", "hostKeys"],
+  ]);
 });
 
 test("replicas whose genesis files name different feature levels belong to different clusters", () => {

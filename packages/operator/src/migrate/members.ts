@@ -1,7 +1,7 @@
 // The replicas in a cluster's folder, and the program that they run.
 import { existsSync } from "node:fs";
-import { rememberedProgram } from "@destiny/node/configuration/service-memory";
 import { join } from "node:path";
+import { rememberedProgram } from "@destiny/node/configuration/service-memory";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { keptFile, keptNameOf } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { readCodeFile } from "@destiny/system/files/code-file";

@@ -59,13 +59,17 @@ export async function prepareNext(bridge: Bridge, sources: NextSources): Promise
         "raise version to the next whole number, or name the running version as previous",
     );
   const service = { name, version };
-  if (file === next) return { service, file };
+  return { service, file, projectFile: file === next ? undefined : projectFileOf(service, next, file) };
+}
+
+/** Throws {@link ConfigurationError} if the project has other code under this version. */
+function projectFileOf(service: ServiceId, next: string, file: string): string {
   const projectFile = builtPathOf(next, service);
   if (existsSync(projectFile) && readVersion(projectFile).digest !== readVersion(file).digest)
     throw new ConfigurationError(
       `${projectFile} has other code than ${next}: delete that file, or give it to --next`,
     );
-  return { service, file, projectFile };
+  return projectFile;
 }
 
 /** Saves the version that has come into force in the project, whose later versions are built on it. */

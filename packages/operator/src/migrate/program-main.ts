@@ -2,12 +2,12 @@
 import { errorText } from "@destiny/core/kernel/thrown";
 import { rulesOfProgram } from "@destiny/node/genesis/older-data";
 import { interceptReplicaProgram } from "@destiny/node/process/replica-program";
+import { warningOfRepeatedConversion } from "@destiny/runtime/conversions/repeated-conversions";
 import { loadService } from "@destiny/runtime/loading/load-service";
 import { tolerateTakenPorts } from "@destiny/runtime/loading/taken-ports";
 import { isInstance } from "@destiny/runtime/program/program";
 import { splitProgram } from "@destiny/runtime/program/version-file/succession";
 import { isVersionFile, readVersion } from "@destiny/runtime/program/version-file/version-file";
-import { warningOfRepeatedConversion } from "@destiny/runtime/conversions/repeated-conversions";
 import type { ProgramAnswer, ProgramFacts } from "./program-facts.ts";
 
 async function factsOf(file: string): Promise<ProgramFacts> {

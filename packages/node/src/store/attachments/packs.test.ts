@@ -1,7 +1,6 @@
-import { toHex } from "@destiny/core/wire/hex";
-import { mkdirSync } from "node:fs";
 import { randomBytes } from "node:crypto";
 import fs, {
+  mkdirSync,
   mkdtempSync,
   promises,
   readdirSync,
@@ -14,6 +13,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describeContent } from "@destiny/client/attachments/object";
+import { toHex } from "@destiny/core/wire/hex";
 import { CachedFile } from "@destiny/testkit/node/cached-file";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AttachmentFiles } from "./attachment-files.ts";
