@@ -1,6 +1,6 @@
 import { withEarlier } from "@destiny/client/epochs/vouching";
+import { replyToJson } from "@destiny/client/proofs/reply-json";
 import { fetchEntry, verifyEntry } from "@destiny/client/verify-entry";
-import { replyToJson } from "@destiny/client/verify-reply";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { verifyProof } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";

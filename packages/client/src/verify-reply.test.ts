@@ -3,8 +3,9 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { ScriptedCluster } from "@destiny/testkit/client/scripted-cluster";
 import { expect, test } from "vitest";
 import { ProofVerifier } from "./proof-verifier.ts";
+import { replyFromJson, replyToJson } from "./proofs/reply-json.ts";
 import { toVerifiedReply, type VerifiedReply } from "./proofs/verified-reply.ts";
-import { replyFromJson, replyToJson, verifyReply } from "./verify-reply.ts";
+import { verifyReply } from "./verify-reply.ts";
 
 const cluster = new ScriptedCluster(3);
 const description = cluster.description([]);

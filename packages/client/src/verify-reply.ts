@@ -8,9 +8,6 @@ import { claimOf } from "./proofs/reply-json.ts";
 import type { VerifiedReply } from "./proofs/verified-reply.ts";
 import { vouchesHold } from "./proofs/vouched-reply.ts";
 
-// biome-ignore lint/performance/noBarrelFile: programs import them from here.
-export { replyFromJson, replyToJson } from "./proofs/reply-json.ts";
-
 /**
  * Verifies a reply's proof offline: that the cluster executed the client's request with that timestamp, at
  * that position in the global order and with those outcomes. The proof does not show the request's

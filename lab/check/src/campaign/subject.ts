@@ -34,10 +34,10 @@ export interface Subject {
    */
   readonly links?: boolean | undefined;
   /**
-   * Whether a new signer needs approvals; `embedded` if absent, whose former name is `child`. External
+   * Whether a new signer needs approvals; `embedded` if absent. External
    * signers are for hybrid protocols, without `changes`.
    */
-  readonly signers?: "embedded" | "external" | "child" | undefined;
+  readonly signers?: "embedded" | "external" | undefined;
   /**
    * Whether an intruder takes the place of the faulty replicas. For hybrid protocols with an odd n, without
    * `changes`.

@@ -79,9 +79,9 @@ export function checkCommand(): Command {
     .addOption(
       new Option(
         "--signers <kind>",
-        "the kind of signers; a new external signer needs approvals; child is the former name of embedded (default: embedded)",
+        "the kind of signers; a new external signer needs approvals (default: embedded)",
       )
-        .choices(["embedded", "external", "child"])
+        .choices(["embedded", "external"])
         .conflicts("changes"),
     )
     .addOption(

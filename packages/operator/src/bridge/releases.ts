@@ -1,4 +1,4 @@
-/** An earlier release that executes data which this version no longer does. */
+/** An earlier release that executes data which is too old for this version. */
 export interface BridgeRelease {
   readonly version: string;
   /** The commit from which `npm run bridge` builds the release. */

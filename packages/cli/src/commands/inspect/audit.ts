@@ -34,7 +34,7 @@ that you trust with --connect, --dir or --cluster; only the newest client.json e
 certified. Each epoch runs with the code that the history carries, if --allow-code allows it; destiny versions shows
 that code. Exit status 0 if the history holds, 1 for a finding, 2 for wrong usage or missing code.
 
-Epochs that this version no longer executes go to --bridge. Without it, their certificates are verified, no slot is
+Epochs that are too old for this version go to --bridge. Without it, their certificates are verified, no slot is
 executed, and the exit status is 2. The audit ends before an epoch whose feature level needs a newer Destiny. That
 version continues with --from the export that --state has written. The export has no bytes of attachments, and so is no
 backup.`;

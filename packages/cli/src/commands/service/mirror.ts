@@ -33,7 +33,7 @@ Examples:
 Executes the certified history with the service's code, and writes a table for each collection, and destiny_events.
 The database always shows the state after one slot, which the table destiny_mirror names. The same command continues
 after a stop or a kill. Give PostgreSQL's password in PGPASSWORD or ~/.pgpass, where other users cannot see it.
-Epochs that this version no longer executes go to --bridge. The mirror ends before an epoch whose feature level needs
+Epochs that are too old for this version go to --bridge. The mirror ends before an epoch whose feature level needs
 a newer Destiny, and that version continues it.`;
 
 const SKIP_ADVICE = "give --from a new export, which leaves out the calls and events before it";

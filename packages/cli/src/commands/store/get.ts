@@ -1,6 +1,7 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
+import { replyFromJson } from "@destiny/client/proofs/reply-json";
 import { fetchEntry } from "@destiny/client/verify-entry";
-import { replyFromJson, voucherOfReply } from "@destiny/client/verify-reply";
+import { voucherOfReply } from "@destiny/client/verify-reply";
 import { valuePart } from "@destiny/gateway/store/store-json";
 import { Command, Option } from "commander";
 import type { Call, Proof } from "destiny";
