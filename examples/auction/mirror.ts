@@ -1,10 +1,10 @@
 // Copies the auction into SQLite, and continues where the database ends. Usage: mirror.ts CLIENT_JSON KEY DATABASE
+import { DatabaseSync } from "node:sqlite";
 import { connect } from "destiny";
-import Database from "libsql";
 import { type AuctionEvent, eventsOf } from "./events.ts";
 
 const [, , cluster = "cluster", key = "mirror.key", file = "mirror.db"] = process.argv;
-const sql = new Database(file);
+const sql = new DatabaseSync(file, { allowUnknownNamedParameters: true });
 sql.exec(`
   PRAGMA busy_timeout = 5000;
   PRAGMA journal_mode = WAL;
@@ -30,10 +30,12 @@ const statements = {
 const advance = sql.prepare("UPDATE progress SET cursor = :cursor, events = events + 1");
 
 // One transaction stores the event and its cursor, so a crash neither loses an event nor repeats one.
-const store = sql.transaction(({ type, data, cursor }: AuctionEvent) => {
+function store({ type, data, cursor }: AuctionEvent): void {
+  sql.exec("BEGIN");
   statements[type].run(data);
   advance.run({ cursor });
-});
+  sql.exec("COMMIT");
+}
 
 const { cursor } = sql.prepare("SELECT cursor FROM progress").get() as { cursor: string | null };
 for await (const event of eventsOf(await connect(cluster, { key }), cursor)) store(event);

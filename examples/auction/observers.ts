@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import type { ChildProcess } from "node:child_process";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { setTimeout } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect, type Receipt } from "destiny";
-import Database from "libsql";
 import { CLIENT_JSON, SERVICE } from "./cluster.ts";
 import type { Programs } from "./programs.ts";
 import { auction } from "./service.ts";
@@ -31,8 +31,8 @@ export function startMirror(programs: Programs): ChildProcess {
 /** What the mirror's database holds, or undefined before the mirror has made its tables. */
 export function mirrored({ folder }: Programs) {
   if (!existsSync(join(folder, "mirror.db"))) return undefined;
-  const sql = new Database(join(folder, "mirror.db"));
-  const rows = (query: string) => sql.prepare(query).raw().all() as unknown[][];
+  const sql = new DatabaseSync(join(folder, "mirror.db"));
+  const rows = (query: string) => sql.prepare(query).all().map(Object.values);
   try {
     sql.exec("PRAGMA busy_timeout = 5000");
     if (rows("SELECT name FROM sqlite_schema WHERE name = 'progress'").length === 0) return undefined;

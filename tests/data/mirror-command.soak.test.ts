@@ -9,9 +9,9 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import Sqlite from "libsql";
 import { afterAll, expect, onTestFailed, onTestFinished, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { CURRENT } from "../support/releases/released-builds.ts";
@@ -51,7 +51,8 @@ async function started(directory: string, ...flags: string[]): Promise<LocalClus
   return local;
 }
 
-const select = (file: string, sql: string) => new Sqlite(pathOf(file)).prepare(sql).raw().all().flat();
+const select = (file: string, sql: string) =>
+  new DatabaseSync(pathOf(file)).prepare(sql).all().flatMap(Object.values);
 const into = (file: string) => ["mirror", "--allow-code", "approved", "--to", pathOf(file)];
 const set = (name: string, value: unknown) => run("call", "set", JSON.stringify([name, value]), "--dir", dir);
 const shows = (sql: string) => until(sql, () => select("live", `select 1 from ${sql}`).length > 0);

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { connect } from "destiny";
-import Sqlite from "libsql";
 import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from "vitest";
 import { PostgresCluster } from "../../lab/benchmarks/applications/postgres-cluster.ts";
 import { BenchCluster } from "../../lab/benchmarks/cluster/bench-cluster.ts";
@@ -127,12 +127,12 @@ test("another program reads consistent reports from SQLite while the mirror writ
 }, async () => {
   const mirror = startMirror("--from", "first.export");
   await until("the mirror runs", () => mirror.output.includes("executing"));
-  const open = () => new Sqlite(join(cluster.folder, "mirror.db"));
+  const open = () => new DatabaseSync(join(cluster.folder, "mirror.db"));
   const reader = open();
   const slowReader = open();
-  const auditsIn = (file: Sqlite.Database) => file.prepare(AUDITS).all() as Audit[];
+  const auditsIn = (file: DatabaseSync) => file.prepare(AUDITS).all() as unknown as Audit[];
   const database = {
-    slot: async () => Number(reader.prepare("select slot from destiny_mirror").pluck().all()[0]),
+    slot: async () => Number(reader.prepare("select slot from destiny_mirror").get()?.["slot"]),
     check: async () => checkConsistency(SIZES, auditsIn(reader)),
   };
   await catchUp(database);

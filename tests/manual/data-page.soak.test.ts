@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import Sqlite from "libsql";
+import { DatabaseSync } from "node:sqlite";
 import { expect, test } from "vitest";
 import { shownIn } from "../support/manual/manual-blocks.ts";
 import { ManualProject } from "../support/manual/manual-project.ts";
@@ -37,8 +37,8 @@ test("the page on data prints what it shows, and its CSV of rows can be imported
   const project = new ManualProject();
   await project.type("destiny up --program customers.ts --dir cluster");
   await project.follow(PAGE);
-  const database = new Sqlite(join(project.folder, "mirror.db"));
-  const report = database.prepare(shownIn(PAGE, "select ")).raw().all();
+  const database = new DatabaseSync(join(project.folder, "mirror.db"));
+  const report = database.prepare(shownIn(PAGE, "select ")).all().map(Object.values);
   database.close();
   expect(report).toEqual([[2, 2_100.5, expect.any(Number)]]);
   expect(await importedFrom(project, "rows.csv")).toContainEqual({

@@ -3,6 +3,7 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { fileURLToPath } from "node:url";
 import { headerOf } from "@destiny/client/sealed/age-file";
 import { type SignInRequests, signedStep } from "@destiny/client/users/sign-in-messages";
@@ -11,7 +12,6 @@ import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { createIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { createSealingFile } from "@destiny/node/configuration/sealing-file";
 import { connect, openIssuer, type Sealed } from "destiny";
-import Sqlite from "libsql";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { AUDIENCE, CLIENT, TestProvider } from "../support/browsers/identity-provider.ts";
 import { type GatewayProcess, startGateway, untilReady } from "../support/clusters/gateway-process.ts";
@@ -203,15 +203,14 @@ test("values of an old and a new key open at the gateway, in rows and in the mir
   );
   const mirrored = async (key: string) => {
     await run("mirror", ...reading(key), "--to", at("mirror.db"));
-    const database = new Sqlite(at("mirror.db"));
+    const database = new DatabaseSync(at("mirror.db"));
     const rows = database
       .prepare(
         "select price->>'content', value->>'content' from offers join prices using (_key) order by _key",
       )
-      .raw()
       .all();
     database.close();
-    return rows.flat();
+    return rows.flatMap(Object.values);
   };
   expect(await mirrored("old.key")).toEqual([111, 111, null, null, null, null]);
   expect(await mirrored("sealing.key")).toEqual([111, 111, 222, 222, null, null]);

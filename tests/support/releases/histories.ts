@@ -1,6 +1,6 @@
 // Reads the histories and mirrors of the samples as their contents.json describes them.
 import { hash } from "node:crypto";
-import Sqlite from "libsql";
+import { DatabaseSync } from "node:sqlite";
 import { bridgeBuild } from "./released-builds.ts";
 import { done } from "./samples.ts";
 
@@ -31,9 +31,9 @@ export function summaryOfCalls(calls: readonly Record<string, unknown>[]): Retur
 
 /** The rows of a query of a mirror, each as a list. */
 export function select(file: string, sql: string): unknown[][] {
-  const database = new Sqlite(file);
+  const database = new DatabaseSync(file, { returnArrays: true });
   try {
-    return database.prepare(sql).raw().all() as unknown[][];
+    return database.prepare(sql).all() as unknown as unknown[][];
   } finally {
     database.close();
   }

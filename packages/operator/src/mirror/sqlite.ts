@@ -1,7 +1,7 @@
 import { closeSync, openSync, realpathSync } from "node:fs";
+import { DatabaseSync, type StatementSync } from "node:sqlite";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { tryLockFile } from "@destiny/node/store/file/directory-lock";
-import Sqlite from "libsql";
 import type { ColumnType } from "./cells.ts";
 import {
   type Database,
@@ -32,6 +32,10 @@ const SETTINGS = [
   "journal_size_limit = 67108864",
   "cache_size = -32768",
 ];
+/** SQLITE_CONSTRAINT_FOREIGNKEY. */
+const FOREIGN_KEY_FAILED = 787;
+/** SQLITE_BUSY, SQLITE_LOCKED and SQLITE_FULL. An extended result code has them in its low byte. */
+const TEMPORARY_FAILURES = new Set([5, 6, 13]);
 
 /** Opens a file of SQLite. A new file can be read only by its owner. */
 export async function openSqlite(file: string): Promise<Database> {
@@ -49,8 +53,8 @@ class SqliteDatabase implements Database {
   readonly blocksReaders = false;
   readonly only = "";
   readonly #lock: number;
-  readonly #connection: Sqlite.Database;
-  readonly #statements = new Map<string, Sqlite.Statement>();
+  readonly #connection: DatabaseSync;
+  readonly #statements = new Map<string, StatementSync>();
 
   constructor(file: string) {
     createIfAbsent(file);
@@ -58,7 +62,8 @@ class SqliteDatabase implements Database {
     this.#lock = openSync(`${path}-lock`, "a", 0o600);
     try {
       if (!tryLockFile(this.#lock)) throw secondMirrorError();
-      this.#connection = new Sqlite(path);
+      // A user's trigger or view may have a text in double quotes, which most builds of SQLite accept.
+      this.#connection = new DatabaseSync(path, { enableDoubleQuotedStringLiterals: true });
     } catch (error) {
       closeSync(this.#lock);
       throw error;
@@ -83,7 +88,7 @@ class SqliteDatabase implements Database {
   }
 
   async select(sql: string, ...values: string[]): Promise<Record<string, unknown>[]> {
-    return translated(() => this.#prepared(sql).all(values) as Record<string, unknown>[]);
+    return translated(() => this.#prepared(sql).all(...values));
   }
 
   async definitionOf(name: string): Promise<string | undefined> {
@@ -124,12 +129,36 @@ class SqliteDatabase implements Database {
   async #retype({ table, column: { name, type }, before }: Retyping): Promise<void> {
     if (TYPE_NAMES[type] === TYPE_NAMES[before]) return;
     const column = quote(name);
-    // This statement of libSQL changes only the declaration.
-    await this.run(`alter table ${quote(table)} alter column ${column} to ${column} ${TYPE_NAMES[type]}`);
+    await this.#redeclare(table, `${column} ${TYPE_NAMES[before]}`, `${column} ${TYPE_NAMES[type]}`);
     await this.run(`reindex main.${quote(table)}`);
     // This stores each cell with the new type. A NULL would reach a user's table through ON UPDATE CASCADE.
     if (before !== "integer" || type !== "number")
       await this.run(`update ${quote(table)} set ${column} = ${column} where ${column} not null`);
+  }
+
+  /** SQLite has no statement that changes a column's type, so this edits the stored definition of the table. */
+  async #redeclare(table: string, before: string, after: string): Promise<void> {
+    const definition = (await this.definitionOf(table)) ?? "";
+    if (!definition.includes(before))
+      throw new DatabaseError(
+        `the table ${quote(table)} lacks the column ${before} that the mirror has made: undo that change, or mirror into a new file`,
+        false,
+      );
+    const [version] = await this.#texts("pragma schema_version");
+    this.#connection.enableDefensive(false);
+    try {
+      await this.run("pragma writable_schema = on");
+      await this.select(
+        "update sqlite_master set sql = ? where type = 'table' and name = ? collate nocase",
+        definition.replace(before, () => after),
+        table,
+      );
+      // The new version makes other connections read the definition again.
+      await this.run(`pragma schema_version = ${Number(version) + 1}`);
+    } finally {
+      await this.run("pragma writable_schema = reset");
+      this.#connection.enableDefensive(true);
+    }
   }
 
   async put({ name, keys, columns }: Table, rows: readonly Row[]): Promise<void> {
@@ -142,8 +171,8 @@ class SqliteDatabase implements Database {
     const isEqual = columns.length === 0 ? "1" : `${stored} is ${given}`;
     // An upsert would fire a user's triggers for inserts, also for a row that stays as it is.
     const found = translated(() => {
-      const statement = this.#prepared(`select ${isEqual} from ${table} where ${hasKey}`).raw(true);
-      return rows.map((row) => (statement.get(bound(row)) as [number] | undefined)?.[0]);
+      const statement = this.#prepared(`select ${isEqual} as equal from ${table} where ${hasKey}`);
+      return rows.map((row) => statement.get(...bound(row))?.["equal"]);
     });
     const changed = rows.filter((_, at) => found[at] === 0);
     const added = rows.filter((_, at) => found[at] === undefined);
@@ -157,9 +186,6 @@ class SqliteDatabase implements Database {
   }
 
   async close(): Promise<void> {
-    // The library keeps the connection until its statements are collected, so closing does neither of these.
-    await this.run("rollback").catch(() => undefined);
-    await this.select("pragma wal_checkpoint(truncate)").catch(() => undefined);
     this.#connection.close();
     closeSync(this.#lock);
   }
@@ -167,22 +193,22 @@ class SqliteDatabase implements Database {
   #runEach(sql: string, rows: readonly Row[]): void {
     translated(() => {
       const statement = this.#prepared(sql);
-      for (const row of rows) statement.run(bound(row));
+      for (const row of rows) statement.run(...bound(row));
     });
   }
 
-  async #texts(sql: string, table: string): Promise<string[]> {
-    return (await this.select(sql, table)).flatMap(Object.values);
+  async #texts(sql: string, ...values: string[]): Promise<string[]> {
+    return (await this.select(sql, ...values)).flatMap(Object.values);
   }
 
-  #prepared(sql: string): Sqlite.Statement {
+  #prepared(sql: string): StatementSync {
     const statement = this.#statements.get(sql) ?? this.#connection.prepare(sql);
     this.#statements.set(sql, statement);
     return statement;
   }
 }
 
-function bound(row: Row): Row {
+function bound(row: Row): (string | number | null)[] {
   return row.map((cell) => (typeof cell === "boolean" ? Number(cell) : cell));
 }
 
@@ -200,11 +226,12 @@ function translated<Result>(run: () => Result): Result {
     return run();
   } catch (error) {
     if (error instanceof DatabaseError) throw error;
-    if (Object(error).code === "SQLITE_CONSTRAINT_FOREIGNKEY")
+    const { errcode } = Object(error);
+    if (errcode === FOREIGN_KEY_FAILED)
       throw new DatabaseError(
         "a foreign key of your own forbids a change of the cluster: delete the rows that refer to deleted entries, or give the key an ON DELETE action",
         false,
       );
-    throw new DatabaseError(errorText(error), /^SQLITE_(BUSY|LOCKED|FULL)/.test(Object(error).code));
+    throw new DatabaseError(errorText(error), TEMPORARY_FAILURES.has(errcode & 0xff));
   }
 }
