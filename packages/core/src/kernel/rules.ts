@@ -19,6 +19,8 @@ const FIRST_LEVEL = {
    * withholds both, because libraries before 0.5.0 could not decode them.
    */
   uniformReads: 10,
+  /** A version comes into force only if it passes `flawOfNewVersion`. This follows the level of the version. */
+  checkedVersions: 10,
 } as const;
 
 /**

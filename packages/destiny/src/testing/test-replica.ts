@@ -35,6 +35,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClientNames } from "@destiny/node/genesis/genesis";
 import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
 import { DataCheck } from "@destiny/runtime/conversions/data-check";
+import { flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
 import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/conversions/preparer";
 import { warningsOfSealed } from "@destiny/runtime/conversions/sealed-changes";
 import { SavedBuiltIns } from "@destiny/runtime/determinism/built-ins/saved-built-ins";
@@ -47,6 +48,7 @@ import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard
 import { runGuarded } from "@destiny/runtime/determinism/guard/guarded-invocation";
 import { setFunctionObserver } from "@destiny/runtime/determinism/output/function-observer";
 import { installPortableBuiltIns } from "@destiny/runtime/determinism/portable/portable-built-ins";
+import { sourceOf } from "@destiny/runtime/placement/module-sources";
 import { inScope } from "@destiny/runtime/program/command-scope";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
 import { DroppedReferences } from "./dropped-references.ts";
@@ -115,6 +117,8 @@ export class TestReplica {
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(version: ServiceVersion, { founding, now, names, realm }: TestSetup) {
+    // A built file may hold a version that is in force, from which a test upgrades.
+    if (sourceOf(version) === undefined) refuseFlaw([version]);
     this.clientNames = names;
     this.#now = now;
     this.#founding = founding;
@@ -181,6 +185,7 @@ export class TestReplica {
         `${describeService(next)} does not follow ${describeService(id)}: ${next.inPlace ? `upgrade to version ${next.inPlace.follows.version} first` : "name that version as previous"}`,
       );
     }
+    refuseFlaw(lineOf(next).slice(place));
     const version = new TestedVersion(next, this.#realm);
     const { service } = version;
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
@@ -345,6 +350,11 @@ export class TestReplica {
     this.#version.refuseDependence();
     return { outcome: present(outcome, "a test always has a time"), error: this.#thrown };
   }
+}
+
+function refuseFlaw(line: readonly ServiceVersion[]): void {
+  const flaw = flawOfNewVersion(line);
+  if (flaw !== null) throw new ConfigurationError(flaw);
 }
 
 function sinkOf(schedule: Schedule, now: () => number, dropped: DroppedReferences): ScheduleSink {

@@ -5,6 +5,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Json } from "@destiny/core/service/values/canonical-json";
+import { lineOf } from "@destiny/core/service/versions/versions";
+import { flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
 import { fixPowers, PORTABLE_POWERS_OPTION } from "@destiny/runtime/determinism/portable/portable-powers";
 import { runsOutside } from "@destiny/runtime/execution/foreseen-places";
 import { checkForFounding, translateForFounding } from "@destiny/runtime/execution/founding-check";
@@ -12,7 +14,13 @@ import { hardenWhenShared, shareBuiltIns, useCommonSettings } from "@destiny/run
 import { guardService } from "@destiny/runtime/execution/guard-service";
 import { describeEffects } from "@destiny/runtime/execution/upgrade-effects";
 import { noteModules } from "@destiny/runtime/placement/module-sources";
-import { newestOf, type Program, STORE_PROGRAM, versionsOf } from "@destiny/runtime/program/program";
+import {
+  isInstance,
+  newestOf,
+  type Program,
+  STORE_PROGRAM,
+  versionsOf,
+} from "@destiny/runtime/program/program";
 import { saveSummaries } from "@destiny/runtime/program/version-file/summary-cache";
 import { openTranslations, saveTranslations } from "@destiny/runtime/realm/translations";
 import type { ProgramCode } from "@destiny/runtime/upgrades/approval/approved-code";
@@ -216,6 +224,8 @@ async function sendFoundingFacts(program: Program): Promise<void> {
   for (const warning of warnings) if (warning !== undefined) process.send?.({ warning });
   if ("previous" in program && program.previous)
     process.send?.({ effects: describeEffects([program.previous, program]) });
+  const flaw = isInstance(program) ? null : flawOfNewVersion(lineOf(program).slice(-2));
+  if (flaw !== null) process.send?.({ flaw });
   if (runsOutside(program)) process.send?.(OUTSIDE_REALM);
   if (process.argv.includes(`--${WITH_TRANSLATIONS}`))
     process.send?.({ translations: translateForFounding(program) ?? "" });

@@ -1,7 +1,9 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/key-value/key-value";
+import { versionLevelOf } from "@destiny/core/parameters";
 import type { Conversion } from "@destiny/core/replica/state/members/epoch-state";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
@@ -12,6 +14,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Change } from "@destiny/core/wire/members/change";
 import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
 import { DataCheck } from "@destiny/runtime/conversions/data-check";
+import { flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
 import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
 import { type ForeseenPlaces, foreseePlaces } from "@destiny/runtime/execution/foreseen-places";
 import { guardForGenesis } from "@destiny/runtime/execution/guard-service";
@@ -61,6 +64,12 @@ interface OpenEpoch {
   readonly state: PagedState;
   readonly made: Service;
   readonly preparation: EpochPreparation;
+}
+
+/** Why the last version of `line`, which begins with the running one, may not come into force in the epoch `next`. */
+function flawOfLine(line: readonly ServiceVersion[], next: Genesis): string | null {
+  const { checkedVersions } = rulesOf({ featureLevel: versionLevelOf(parametersOf(next)) });
+  return checkedVersions ? flawOfNewVersion(line) : null;
 }
 
 /** Opens the service of each epoch of one process, and takes it to the next version (docs/versions.md). */
@@ -207,7 +216,7 @@ export class ServiceVersions {
       );
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
-    const flaw = flawOfNextRules(edit.code.line, next);
+    const flaw = flawOfNextRules(edit.code.line, next) ?? flawOfLine(edit.versions, next);
     if (flaw !== null) return EDIT_REFUSED + flaw;
     return edit.tryOn(running.convertible, scheduled, this.dataCheck);
   }
@@ -245,7 +254,10 @@ export class ServiceVersions {
     if (running !== null && place < running.place) return this.#own.downgradeReason(place, running.place);
     const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
-    return this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled));
+    return (
+      flawOfLine(this.#own.line.slice(running.place, place + 1), next) ??
+      this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled))
+    );
   }
 
   /**

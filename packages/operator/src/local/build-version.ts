@@ -21,6 +21,8 @@ export interface BuiltVersion extends VersionFile {
   readonly isOutsideRealm: boolean;
   /** What an upgrade from the version before does. */
   readonly effects: readonly string[];
+  /** Why the version may not come into force. */
+  readonly flaw: string | undefined;
 }
 
 /** Traces a program, and checks that its service loads from those modules alone. Throws {@link ConfigurationError}. */
@@ -36,9 +38,16 @@ export async function buildVersion(program: string): Promise<BuiltVersion> {
   try {
     // Only the trial tells which service the modules define.
     writeFileSync(trial, encodeVersion({ name: "", version: "" }, modules));
-    const { service, isOutsideRealm, effects = [] } = await describePlacedProgram(trial);
+    const { service, isOutsideRealm, effects = [], flaw } = await describePlacedProgram(trial);
     const text = encodeVersion(service, modules);
-    return { ...decodeVersion(text, program), text, isOutsideRealm, effects, lacks: modules[0]?.follows };
+    return {
+      ...decodeVersion(text, program),
+      text,
+      isOutsideRealm,
+      effects,
+      flaw,
+      lacks: modules[0]?.follows,
+    };
   } catch (error) {
     // If the sources fail too, their error names the author's own paths.
     await describePlacedProgram(program);

@@ -29,7 +29,7 @@ export async function describeProgram(
   founding?: Json,
   execArgv?: string[],
 ): Promise<ServiceId> {
-  return (await askProgram(file, [], founding, execArgv)).service;
+  return withoutFlaw(await askProgram(file, [], founding, execArgv)).service;
 }
 
 type Message =
@@ -38,6 +38,7 @@ type Message =
   | { warning: string }
   | { translations: string }
   | { effects: string[] }
+  | { flaw: string }
   | null;
 
 interface DescribedProgram {
@@ -47,6 +48,13 @@ interface DescribedProgram {
   readonly translations?: string;
   /** What an upgrade from the version before does. */
   readonly effects?: readonly string[];
+  /** Why the version may not come into force. It may still go on running, also after a restore. */
+  readonly flaw?: string;
+}
+
+function withoutFlaw(described: DescribedProgram): DescribedProgram {
+  if (described.flaw !== undefined) throw new ConfigurationError(described.flaw);
+  return described;
 }
 
 /** Like {@link describeProgram}, with all that the plan of a new cluster takes from the program. */
@@ -56,7 +64,7 @@ export async function describeFirstProgram(
   execArgv?: string[],
 ): Promise<DescribedProgram> {
   const flags = isVersionFile(file) ? [] : [`--${WITH_TRANSLATIONS}`];
-  const described = await askProgram(file, flags, founding, execArgv);
+  const described = withoutFlaw(await askProgram(file, flags, founding, execArgv));
   return sharesGlobals(file) ? { ...described, sharesGlobals: true } : described;
 }
 
@@ -104,7 +112,7 @@ async function askProgram(
   const facts = { isOutsideRealm: false };
   child.on("message", (message: Message) => {
     if (message === OUTSIDE_REALM) facts.isOutsideRealm = true;
-    else if (message !== null && ("translations" in message || "effects" in message))
+    else if (message !== null && ("translations" in message || "effects" in message || "flaw" in message))
       Object.assign(facts, message);
     else if (message !== null && "warning" in message) process.stderr.write(`warning: ${message.warning}\n`);
     else reportedId = message;

@@ -44,6 +44,7 @@ async function build(program: string, { out, replace, json }: BuildOptions): Pro
   const { service } = built;
   const file = out ?? relative(".", builtPathOf(program, service));
   if (!replace && existsSync(file)) checkUnchanged(file, built);
+  else if (built.flaw !== undefined) throw new Failure(built.flaw);
   else writeBuilt(file, built.text);
   if (sharesGlobals(file))
     note(

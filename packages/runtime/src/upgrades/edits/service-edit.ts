@@ -50,6 +50,11 @@ export class ServiceEdit {
     for (const warning of warningsOfSealed(running, edited)) this.notes.push(`warning: ${warning}`);
   }
 
+  /** The running version, any skipped ones, and the edited one. */
+  get versions(): readonly ServiceVersion[] {
+    return [this.#running, ...(this.#isUpgrade ? this.#line.slice(1) : [this.#edited])];
+  }
+
   /** The code for which the collections are prepared. */
   get code(): PreparedCode {
     return { line: this.#isUpgrade ? this.#line : [this.#edited], converters: this.#converters };
