@@ -1,5 +1,5 @@
 // Generates the reference of metrics from the registries that a replica and a gateway serve.
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { code, escaped, table } from "./markdown.mjs";
 import { load } from "./sources.mjs";
 

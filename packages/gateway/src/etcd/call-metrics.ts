@@ -1,4 +1,4 @@
-import type { Registry } from "prom-client";
+import type { Registry } from "@prometheus-io/client";
 import { type Buckets, registerHistogram } from "../metrics/plain-histogram.ts";
 import { labelsOf, registerSampled } from "../metrics/sampled-metric.ts";
 import type { Call } from "./call.ts";

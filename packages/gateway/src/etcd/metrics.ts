@@ -1,5 +1,5 @@
 import { pauseInBackground } from "@destiny/system/time/waits";
-import { Registry } from "prom-client";
+import { Registry } from "@prometheus-io/client";
 import { registerSampled } from "../metrics/sampled-metric.ts";
 import { CallMetrics } from "./call-metrics.ts";
 import type { EtcdStore } from "./etcd-store.ts";

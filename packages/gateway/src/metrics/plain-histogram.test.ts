@@ -1,9 +1,9 @@
-import { Histogram, Registry } from "prom-client";
+import { Histogram, Registry } from "@prometheus-io/client";
 import { expect, test } from "vitest";
 import { registerHistogram } from "./plain-histogram.ts";
 
 test.each([{}, { method: "GET", status: 200 }])(
-  "the text equals that of prom-client, with labels %o",
+  "the text equals that of the library, with labels %o",
   async (labels) => {
     const ours = new Registry();
     const theirs = new Registry();

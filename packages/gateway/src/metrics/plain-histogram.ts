@@ -1,4 +1,4 @@
-import type { Metric, Registry } from "prom-client";
+import type { Metric, Registry } from "@prometheus-io/client";
 
 type Labels = Readonly<Record<string, string | number>>;
 
@@ -50,7 +50,7 @@ interface HistogramOptions {
 
 /**
  * Registers a histogram that records a value by two additions, and returns a function that adds the buckets
- * for one set of labels. The histogram of prom-client validates and hashes the labels for every value.
+ * for one set of labels. The histogram of the library validates and hashes the labels for every value.
  */
 export function registerHistogram(
   registry: Registry,

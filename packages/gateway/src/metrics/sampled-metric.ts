@@ -1,4 +1,4 @@
-import type { Metric, Registry } from "prom-client";
+import type { Metric, Registry } from "@prometheus-io/client";
 
 interface Description {
   readonly name: string;
@@ -12,7 +12,7 @@ export function labelsOf(names: readonly string[], values: readonly string[]): R
   return Object.fromEntries(names.map((name, index) => [name, values[index] ?? ""]));
 }
 
-/** Registers a metric whose samples are read at each scrape. Unlike prom-client's, it may have no sample. */
+/** Registers a metric whose samples are read at each scrape. Unlike the library's, it may have no sample. */
 export function registerSampled(
   registry: Registry,
   description: Description,

@@ -7,18 +7,18 @@ import type {
   FunctionStatistics,
   FunctionTotals,
 } from "@destiny/runtime/determinism/output/function-statistics";
-import { Counter, collectDefaultMetrics, Gauge, Registry } from "prom-client";
+import { Counter, collectDefaultMetrics, Gauge, Registry } from "@prometheus-io/client";
 import type { HostRecorder } from "./host-recorder.ts";
 import type { Reading } from "./replica-readings.ts";
 import { TIMED_EVERY } from "./sampled-timer.ts";
 import { type MetricsSource, Samples } from "./samples.ts";
 
 /**
- * The period of the timer that measures the event loop's lag. With prom-client's 10 ms, that timer wakes a
+ * The period of the timers that measure the event loop. With the library's 10 ms, a timer wakes a
  * replica more often than all its other work when it serves one client.
  */
 const LAG_PERIOD_MILLIS = 100;
-/** The gauges that prom-client sets to the time between two runs of that timer. */
+/** The gauges that the library sets to the time between two runs of such a timer. */
 const LAG_GAUGE = /^nodejs_eventloop_lag_(min|max|mean|p\d+)_seconds$/;
 
 const FUNCTION_COUNTERS: readonly Reading<FunctionTotals>[] = [
@@ -216,11 +216,15 @@ function addFunctionMetrics(registry: Registry, functions: FunctionStatistics | 
 }
 
 /**
- * Adds prom-client's metrics of the process. The library names three gauges `…_total`, a suffix that
+ * Adds the library's metrics of the process. The library names three gauges `…_total`, a suffix that
  * Prometheus reserves for counters. They are declared as untyped, so that they can keep their names.
  */
 function addProcessMetrics(registry: Registry): void {
-  collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LAG_PERIOD_MILLIS });
+  collectDefaultMetrics({
+    register: registry,
+    eventLoopMonitoringPrecision: LAG_PERIOD_MILLIS,
+    eventLoopUtilizationTimeout: LAG_PERIOD_MILLIS,
+  });
   for (const metric of registry.getMetricsAsArray()) {
     if (!(metric instanceof Gauge)) continue;
     if (metric.name.endsWith("_total")) Object.assign(metric, { type: "untyped" });
@@ -231,7 +235,7 @@ function addProcessMetrics(registry: Registry): void {
 /**
  * Makes a gauge show only how late the timer was, so that an alert's threshold does not depend on the period.
  */
-function subtractPeriod(gauge: Gauge): void {
+function subtractPeriod(gauge: Gauge<string>): void {
   const set = gauge.set.bind(gauge);
   Object.assign(gauge, {
     set: (labels: Record<string, string>, seconds: number) =>

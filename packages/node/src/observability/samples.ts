@@ -1,6 +1,6 @@
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { IssuerUsage } from "@destiny/core/replica/wiring/replica-status";
-import { Counter, Gauge, type Registry } from "prom-client";
+import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 import type { StoreStatistics } from "../store/store-types.ts";
 import type { ClientServerStatistics } from "../transport/clients/options.ts";
 import type { GateAccount, GateStatus } from "./gate-status.ts";

@@ -3,7 +3,7 @@ import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import type { HostPort } from "@destiny/node/genesis/genesis";
 import { http } from "@destiny/system/network/http";
 import { listen } from "@destiny/system/network/listen";
-import { Gauge, Registry } from "prom-client";
+import { Gauge, Registry } from "@prometheus-io/client";
 
 const PROBE_MILLIS = 500;
 /** Beyond this many, every second probe is forgotten, which can only overstate the lag. */
