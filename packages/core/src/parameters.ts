@@ -196,6 +196,9 @@ export function repliesOf(
  */
 export const DEFAULT_RETENTION = { eventsKept: 5_000_000, eventBytesKept: 1_073_741_824 } as const;
 
+/** The quota of a new cluster: 64 GiB. */
+export const DEFAULT_QUOTA_BYTES = 68_719_476_736;
+
 /** The default of `clockTolerance`. Results depend on this value, so it must not change. */
 export const CLOCK_TOLERANCE: Micros = 1_000_000;
 

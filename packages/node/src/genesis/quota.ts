@@ -1,4 +1,5 @@
-import { type Parameters, RETAINED_KINDS } from "@destiny/core/parameters";
+import { DEFAULT_QUOTA_BYTES, type Parameters, RETAINED_KINDS } from "@destiny/core/parameters";
+import type { Genesis } from "./genesis.ts";
 
 /** The parameters that limit the size of the state. */
 export type Quota = Pick<
@@ -40,3 +41,15 @@ export function withQuota(parameters: Parameters, quota: Quota): Parameters {
 
 /** The kinds of stored bytes whose default retention is at most the quota. */
 export const KINDS_IN_QUOTA = ["events", "replies", "compacted"] as const;
+
+/** Whether nothing but the disks limits what one client or organisation stores. Shares do not limit strangers. */
+export function canOnePartyFillDisks({
+  parameters,
+  admission,
+}: Pick<Genesis, "parameters" | "admission">): boolean {
+  if (parameters.quotaBytes !== undefined) return false;
+  return parameters.shareBytes === undefined || admission.type === "anyone";
+}
+
+/** The command that gives a cluster the quota of a new one. A cluster with much data needs a larger size. */
+export const SET_QUOTA_COMMAND: string = `destiny quota ${DEFAULT_QUOTA_BYTES / 2 ** 30}GiB`;
