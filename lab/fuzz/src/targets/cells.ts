@@ -12,6 +12,7 @@ type Schema = ConstructorParameters<typeof Shape>[0];
 
 const DATE: Schema = { type: "string", format: "date" };
 const TIME: Schema = { type: "string", format: "date-time" };
+const ZONES = new Map([["", "Europe/Berlin"]]);
 const ROW = new Shape({
   type: "object",
   properties: {
@@ -61,10 +62,11 @@ export const PARSERS: Parsers = {
     "01/03/2027 14:30",
     "46447",
   ]),
-  time: column(TIME, { dates: "mdy", utcOffset: "+01:00", serialDates: "1904" }, isTime, [
+  time: column(TIME, { dates: "mdy", timeZone: ZONES, serialDates: "1904" }, isTime, [
     "2027-03-01T14:30:00.5Z",
     "3/1/2027 2:30 PM",
     "44985.5",
+    "2027-03-01 14:30 Asia/Tokyo",
   ]),
   "any value": column({}, {}, (value) => value !== undefined, ['{"a":[1]}', "'007", '="a"']),
 };

@@ -250,10 +250,11 @@ test("equal rows all run, a further one is new, and a repetition runs once", asy
   expect(scene.stored).toHaveLength(6);
 });
 
-test("a new name repeats rows, and a corrected file under the same name needs a choice", async () => {
+test("a new name repeats rows if the user accepts that, and a corrected file under the same name needs a choice", async () => {
   const scene = new Scene();
   await scene.load([2, 3], { name: "may" });
-  const june = { name: "june" };
+  await expect(scene.load([2, 3], { name: "june" })).rejects.toThrow("--accept repeats");
+  const june: ImportOptions = { name: "june", accept: ["repeats"] };
   await scene.load([2, 3], june, scene.path);
   expect(await scene.load([2, 3], june)).toMatchObject({ importedNow: 0 });
   for (const path of [undefined, scene.path])
@@ -288,7 +289,9 @@ test("rows of version 0.7.0 are uncertain without the refused ones, and unknown 
   rmSync(join(scene.folder, "rows.refused.jsonl"));
   await expect(scene.load([2, 4], { out: scene.folder }, `${scene.path}.jsonl`)).rejects.toThrow("may have");
   await expect(scene.load([2, 4], {}, scene.path)).rejects.toThrow("of other values");
-  await expect(scene.run({ ...SKIP, name: "again" })).rejects.toThrow("put that sheet back");
+  for (const choice of [SKIP, {}])
+    await expect(scene.run({ ...choice, name: "again" })).rejects.toThrow("--accept earlier-imports");
+  expect(scene.lines.at(-1)).toContain("put that sheet back");
   expect(scene.stored).toEqual([2]);
 });
 
@@ -309,8 +312,28 @@ test("an identity finds a changed row, also for a colleague who does not name it
   expect(await scene.load([{ id: 2 }, { id: 1, sum: 2 }], SKIP)).toMatchObject({ imported: 1, skipped: 1 });
   expect(scene.lines).toContain("1 row imported before with other values: row 2");
   await expect(scene.load([{ id: 2 }], byId)).rejects.toThrow("imported before");
-  await expect(scene.load([{ id: 2, sum: 3 }], byId)).rejects.toThrow("earlier imports lack this --identity");
+  for (const options of [byId, { ...byId, ...SKIP }])
+    await expect(scene.load([{ id: 2, sum: 3 }], options)).rejects.toThrow("--accept earlier-imports");
   expect(scene.lines.join()).toContain("imported without this --identity");
+  const accepted = await scene.load([{ id: 3 }], { ...byId, accept: ["earlier-imports"] });
+  expect(accepted.imported).toBe(1);
+});
+
+test("a doubt stops a new and a continued import, and not the answer that an import is complete", async () => {
+  const scene = new Scene();
+  const row = { type: "object", properties: { account: { type: "string" } } };
+  Object.assign(scene.service.functions[0] ?? {}, { arguments: { type: "array", items: row } });
+  const path = join(scene.folder, "rows.csv");
+  writeFileSync(path, "account\nann\nTotal\n");
+  await expect(scene.run({}, path)).rejects.toThrow("--accept totals");
+  expect([scene.sent, scene.notes.size]).toEqual([0, 0]);
+  scene.killAt = 2;
+  await expect(scene.run({ accept: ["totals"] }, path)).rejects.toThrow("killed");
+  scene.killAt = Number.POSITIVE_INFINITY;
+  await expect(scene.run({}, path)).rejects.toThrow("--accept totals");
+  expect(scene.sent).toBe(2);
+  await scene.run({ accept: ["totals"] }, path);
+  expect(await scene.run({}, path)).toMatchObject({ imported: 2, importedNow: 0 });
 });
 
 test("a file keeps its identity for rows that are appended later", async () => {

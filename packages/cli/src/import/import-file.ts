@@ -3,6 +3,7 @@ import type { Target } from "@destiny/node/process/gateway/import-target";
 import { isThere } from "@destiny/system/files/read-text";
 import { Failure, UsageError } from "../output/failure.ts";
 import { counted } from "../output/print.ts";
+import { ALL_DOUBTS } from "./doubts.ts";
 import { ImportRun, type Job, type Surroundings, type Wishes } from "./import-run.ts";
 import { Argument } from "./reading/argument.ts";
 import { type CheckedFile, checkFile, fileIdOf, SILENT } from "./reading/check-file.ts";
@@ -78,8 +79,10 @@ export async function previewFile(
   if (!options.skipImported) return job.file;
   if (options.out !== undefined && !isThere(options.out))
     throw new UsageError(`${options.out} is missing: give --out the folder of the earlier imports`);
-  const known = await new ImportRun(job, around).knownRows({ ...options, isDryRun: true });
+  const run = new ImportRun(job, around);
+  const known = await run.knownRows({ isDryRun: true });
   reportKnown(known, around.reporter);
+  run.checkComparison(known);
   return withoutMarked(job.file, known.marks);
 }
 
@@ -142,7 +145,7 @@ async function checkAndSend(
   const begun = new ImportRun(job, around);
   try {
     if (open ? await resumed.resume(open, progress) : job.file.count === 0 && !saved) return resumed.executed;
-    const known = await begun.knownRows(options);
+    const known = await begun.knownRows({});
     if (!mayReplace(options, known)) refuseOtherImport(progress, job.fileId, around.target);
     await begun.begin(known, options, progress);
     return resumed.executed + begun.executed;
@@ -170,7 +173,9 @@ async function isComplete(
   const { saved } = progress;
   const silent = { target, wait, reporter: SILENT };
   // A changed file need not fit the schema of its earlier import, and is checked again.
-  const job = await checkedJob(path, options, silent, { saved }).catch(() => undefined);
+  const job = await checkedJob(path, { ...options, accept: ALL_DOUBTS }, silent, { saved }).catch(
+    () => undefined,
+  );
   if (saved?.cluster !== target.cluster) refuseOtherImport(progress, job?.fileId, target);
   if (saved?.choice === undefined) {
     if (job === undefined || job.fileId !== saved?.id) return false;

@@ -1,14 +1,16 @@
 import { hash } from "node:crypto";
 import type { Target } from "@destiny/node/process/gateway/import-target";
+import { type Doubt, doubtLine, refuseDoubts } from "./doubts.ts";
 import type { Argument } from "./reading/argument.ts";
 import type { CheckedFile, Reporter } from "./reading/check-file.ts";
 import { type ReadingOptions, reasonHeadingOf } from "./reading/table.ts";
 import {
+  doubtsOfEarlierImports,
+  doubtsOfNewName,
   marksOf,
   packMarks,
   refuseKnown,
   reportKnown,
-  reportUnknown,
   withoutMarked,
 } from "./recognising/choice.ts";
 import { ImportNotes } from "./recognising/import-notes.ts";
@@ -46,7 +48,7 @@ export interface Wishes {
   readonly name?: string;
 }
 
-interface Comparison extends Wishes {
+interface Comparison {
   readonly exceptRun?: string;
   readonly isDryRun?: boolean;
 }
@@ -65,7 +67,7 @@ export class ImportRun {
     this.#notes = new ImportNotes(job, around.target, around.wait);
   }
 
-  async knownRows({ exceptRun, skipImported = false, isDryRun = false }: Comparison): Promise<KnownRows> {
+  async knownRows({ exceptRun, isDryRun = false }: Comparison): Promise<KnownRows> {
     const { file, identity } = this.#job;
     const matcher = new RowMatcher(file, identity);
     for await (const note of this.#notes.read(isDryRun)) {
@@ -74,8 +76,18 @@ export class ImportRun {
         note.identity.length === 0 && reasonHeadingOf(note.run) === file.table.reasonHeading;
       if (note.run !== exceptRun && !hasRefusedFile) await matcher.add(note);
     }
-    reportUnknown(this.#notes.unknownImports, skipImported, this.#around.reporter);
     return matcher.finish();
+  }
+
+  /** Throws unless all earlier imports could be compared with the `known` rows, or the user accepts that. */
+  checkComparison(known: KnownRows): void {
+    this.#check(doubtsOfEarlierImports(known, this.#notes.unknownImports));
+  }
+
+  #check(doubts: readonly Doubt[]): void {
+    const { reading } = this.#job;
+    for (const doubt of doubts) this.#around.reporter.line(doubtLine(doubt, reading));
+    refuseDoubts(doubts, reading);
   }
 
   /** Throws if the user must choose what happens to the `known` rows. */
@@ -88,7 +100,7 @@ export class ImportRun {
     const joins = mayJoin && (await this.#isSameImport(known.sources));
     const marks = joins ? new Uint8Array() : known.marks;
     if (!joins) reportKnown(known, reporter);
-    if (!(joins || repeats || skipImported)) refuseKnown(known, identity);
+    if (!repeatImported) this.#checkChoice(known, { joins, repeats, skipImported });
 
     // Under the file's own id, calls would get the outcomes of an earlier import of that file.
     const isSeparate = repeatImported || (skipImported && !joins && known.sources.length > 0);
@@ -115,6 +127,14 @@ export class ImportRun {
     await this.#send(start, calls, progress);
   }
 
+  /** Throws if a row may execute again, and the user has not said so. */
+  #checkChoice(known: KnownRows, choice: Record<"joins" | "repeats" | "skipImported", boolean>): void {
+    const { joins, repeats, skipImported } = choice;
+    if (!(joins || repeats || skipImported)) refuseKnown(known, this.#job.identity);
+    this.checkComparison(known);
+    if (repeats && !joins) this.#check(doubtsOfNewName(known));
+  }
+
   async #repeats(known: KnownRows, { skipImported, repeatImported }: Wishes): Promise<boolean> {
     return repeatImported || (!skipImported && (await this.#hasOwnName(known)));
   }
@@ -124,7 +144,9 @@ export class ImportRun {
     const calls = this.#callsOf(saved);
     const { line } = this.#around.reporter;
     await calls.mark();
-    const { marks } = await this.knownRows({ exceptRun: runOf(saved) });
+    const known = await this.knownRows({ exceptRun: runOf(saved) });
+    if (saved.choice?.repeats !== true) this.checkComparison(known);
+    const { marks } = known;
     const skipped = marksOf(saved.choice);
     const isOvertaken = saved.choice?.repeats === false && marks.some((mark, at) => mark > 0 && !skipped[at]);
     line(`continuing at row ${saved.open[0]}`);

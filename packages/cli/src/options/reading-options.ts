@@ -1,4 +1,5 @@
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { isTimeZone } from "../import/reading/time-zones.ts";
 import { repeated, whole } from "./options.ts";
 
 /** Adds the flags that say how `destiny import` reads a file. */
@@ -19,7 +20,8 @@ function withLayout(command: Command): Command {
       matching(/^[^"\r\n]$/, "one character"),
     )
     .addOption(
-      new Option("--quotes <rule>", "for quotation marks in cells that are not doubled").choices([
+      new Option("--quotes <rule>", "for quotation marks that are padded or not doubled").choices([
+        "padded",
         "loose",
         "backslash",
         "none",
@@ -59,9 +61,9 @@ function withNotations(command: Command): Command {
     )
     .option("--drop-time", "leave out the time where the command takes only a date")
     .option(
-      "--utc-offset <offset>",
-      "the offset of times that have none",
-      matching(/^[+-][01]\d:[0-5]\d$/, "an offset such as +01:00"),
+      "--utc-offset, --time-zone <zone>",
+      "the zone of times that have none, such as Europe/Berlin or +01:00, or that of a name, such as EST=-05:00; may be repeated",
+      addZone,
     )
     .option("--types-only", "only read the cells, and leave the schema's checks to the service");
 }
@@ -77,6 +79,12 @@ export function matching(pattern: RegExp, expected: string): (text: string) => s
 function addColumn(text: string, columns = new Map<string, string>()): Map<string, string> {
   const at = matching(/.=[^=]+$/s, "a heading and a member, such as Number=id")(text).lastIndexOf("=");
   return columns.set(text.slice(0, at), text.slice(at + 1));
+}
+
+function addZone(text: string, zones = new Map<string, string>()): Map<string, string> {
+  const [, name = "", zone = ""] = /^(?:([a-z]+)=)?(.*)$/is.exec(text) ?? [];
+  if (isTimeZone(zone)) return zones.set(name.toUpperCase(), zone);
+  throw new InvalidArgumentError("Give a place such as America/New_York, or an offset such as -05:00.");
 }
 
 function addText(text: string, texts: readonly string[] = []): string[] {

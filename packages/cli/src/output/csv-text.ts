@@ -53,6 +53,8 @@ function needsEscapes(text: string): boolean {
   const line = text.replaceAll("\n", "");
   return (
     text.startsWith('"') ||
+    // Banks put an apostrophe on both sides of a number.
+    (text.endsWith(MARK) && needsMark(text)) ||
     printable(line) !== line ||
     /\p{Cs}/u.test(text) ||
     text.search(INNER_FORMULA) >= 0

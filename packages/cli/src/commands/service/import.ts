@@ -11,9 +11,11 @@ import {
 } from "../../cluster/find-cluster.ts";
 import { keepClientFile } from "../../cluster/keep-client-file.ts";
 import { hasDeadline } from "../../cluster/use-connection.ts";
+import { ALL_DOUBTS, DOUBTS } from "../../import/doubts.ts";
 import { type Imported, type ImportOptions, importFile, previewFile } from "../../import/import-file.ts";
 import type { CheckedFile, Reporter } from "../../import/reading/check-file.ts";
 import type { Wait } from "../../import/sending/import-calls.ts";
+import { acceptOption } from "../../options/accept-option.ts";
 import { jsonOption, repeated } from "../../options/options.ts";
 import { matching, withReadingOptions } from "../../options/reading-options.ts";
 import { EXIT, Failure, UsageError } from "../../output/failure.ts";
@@ -33,7 +35,10 @@ The command takes one row or a list of rows, and its schema gives the columns th
 again within seven days: each row executes once. The import waits for a cluster that stops answering, unless you give --deadline.
 Rows that were imported before need --skip-imported or --repeat-imported. They are recognised in the same folder for everybody. They
 are also recognised anywhere for 30 days: for the same caller, keys of one name, and an organisation's users with the command's role.
-Exit status 2 if the file has a mistake or needs that choice, and 1 if rows are refused or uncertain or the import has stopped.`;
+Exit status 2 if the file has a mistake or a doubt or needs that choice, and 1 if rows are refused or uncertain or the import has stopped.
+
+A doubt stops the import before anything is sent. These kinds of --accept send:
+${ALL_DOUBTS.map((kind) => `  ${kind.padEnd(17)}${DOUBTS[kind]}`).join("\n")}`;
 
 const RETRY_MILLIS = 1_000;
 const LOGGED_UPDATE_MILLIS = 5_000;
@@ -50,6 +55,7 @@ export function importCommand(): Command {
     .argument("<file>", "CSV with a header, or JSON Lines")
     .option("--command <name>", "the command that gets the rows")
     .option("--dry-run", "check the file and print its rows as JSON Lines; send nothing")
+    .addOption(acceptOption(ALL_DOUBTS, "send the rows that have these kinds of doubts, with commas"))
     .option(
       "--identity <columns>",
       "the columns that identify a row, with commas (default: all its values)",
@@ -64,7 +70,7 @@ export function importCommand(): Command {
     .option("--list", "send lists of rows to a command that has no schema")
     .option(
       "--name <name>",
-      "begin or continue a separate import, which sends rows again unless you skip them",
+      "begin or continue a separate import, such as that of next month's file",
       matching(/^[\w-]{1,64}$/, "up to 64 letters, digits and hyphens"),
     )
     .option(

@@ -17,6 +17,7 @@ import {
 } from "../../cluster/find-cluster.ts";
 import { keepClientFile } from "../../cluster/keep-client-file.ts";
 import { remoteEpoch } from "../../cluster/remote-epoch.ts";
+import { acceptOption } from "../../options/accept-option.ts";
 import { decimal, jsonOption } from "../../options/options.ts";
 import { UsageError } from "../../output/failure.ts";
 import { interruption } from "../../output/interruption.ts";
@@ -42,6 +43,7 @@ interface ImportOptions extends ClientOptions {
   readonly etcdKeyfile?: string;
   readonly etcdUser?: string;
   readonly replace?: true;
+  readonly accept?: readonly string[];
   readonly abandon?: true;
   readonly json?: true;
 }
@@ -64,6 +66,9 @@ export function importEtcdCommand(): Command {
       ).env("ETCDCTL_USER"),
     )
     .option("--replace", "first delete all keys of the store")
+    .addOption(
+      acceptOption(["long-leases"], "long-leases: shorten longer leases to the store's limit of 365 days"),
+    )
     .option("--abandon", "end an unfinished import without etcd, and leave the store empty")
     .option("--deadline <seconds>", "how long each request may take", decimal(0.1, 3_600), 60)
     .addOption(jsonOption())
@@ -107,6 +112,7 @@ async function copy(source: EtcdSource, store: EtcdStore, options: ImportOptions
   try {
     return await new EtcdImport(source, target, {
       replaces: options.replace === true,
+      shortensLeases: options.accept?.includes("long-leases"),
       shareBytes,
       signal,
     }).run();
@@ -118,10 +124,7 @@ async function copy(source: EtcdSource, store: EtcdStore, options: ImportOptions
 function printReport(report: ImportReport, { json }: ImportOptions): void {
   const { keys, leases, expired, revision, deleted, shortenedLeases } = report;
   if (deleted > 0 && !json) note(`earlier keys deleted from the store: ${deleted}`);
-  if (shortenedLeases > 0)
-    note(
-      `warning: leases shortened to the store's limit of 365 days: ${shortenedLeases}. Renew them in that time to keep their keys`,
-    );
+  if (shortenedLeases > 0 && !json) note(`leases shortened to 365 days: ${shortenedLeases}`);
   if (json) printJson(report);
   else
     printLine(

@@ -12,6 +12,7 @@ export type CellReader = (cell: string) => unknown;
 const TRUE = /^(true|yes|y|t|1|wahr|vrai|verdadero|ja|j|oui|s[iíì]|x)$/i;
 const FALSE = /^(false|no|n|f|0|falsch|faux|falso|nein|nee|non)$/i;
 const NO_VALUE = /^(\(?null\)?|\\N|#?n[/.]?[av]\.?|nan|none|[-–—?]+|[0 ./:-]{6,})$/i;
+const OUTER_TABS = /^\t+|(?<!\t)\t+$/g;
 const NO_TYPE =
   "could be misread, because the schema names no type for this column: write a date like 2030-12-31, and import other values as JSON Lines";
 
@@ -20,7 +21,8 @@ export function cellReaderOf(shape: Shape, options: ReadingOptions): CellReader 
   const { types } = shape;
   const kinds = new Set([...types].map((type) => (type === "integer" ? "number" : type)));
   kinds.delete("null");
-  const read = withNullAdvice((kinds.size === 1 ? typedReaderOf : mixedReaderOf)(shape, options));
+  const readValue = (kinds.size === 1 ? typedReaderOf : mixedReaderOf)(shape, options);
+  const read = shape.mayLack ? withNullAdvice(readValue) : readValue;
   const takesText = types.has("string");
   const readMarked = takesText ? textReaderOf(shape, options) : read;
   const isEmpty = (cell: string): boolean => (takesText ? cell : cell.trim()) === "";
@@ -29,13 +31,27 @@ export function cellReaderOf(shape: Shape, options: ReadingOptions): CellReader 
     if (marked !== undefined) return readMarked(marked);
     if (options.null?.includes(cell.trim())) return nullValueOf(shape);
     if (isEmpty(cell)) return emptyValueOf(shape);
-    return cell === "null" && shape.states("null") ? null : read(cell);
+    return cell === "null" && shape.states("null") ? null : read(withoutGuardingTabs(cell));
   };
 }
 
-/** The text of a cell that is protected from a spreadsheet's conversions, as `'007` and `="007"` are. */
+/** The text of a cell that is guarded against a spreadsheet's conversions, as `'007`, `'007'` and `="007"` are. */
 export function protectedText(cell: string): string | undefined {
-  return markedText(cell) ?? /^="([^"]*)"$/.exec(cell)?.[1];
+  if (!/^\t*['=]/.test(cell)) return undefined;
+  const bare = cell.replace(OUTER_TABS, "");
+  return enclosedText(bare) ?? markedText(bare) ?? /^="([^"]*)"$/.exec(bare)?.[1];
+}
+
+/** Shops put a tab before or behind a number, so that a spreadsheet takes it as a text. */
+function withoutGuardingTabs(cell: string): string {
+  if (!cell.includes("\t")) return cell;
+  const bare = cell.replace(OUTER_TABS, "");
+  return /\d/.test(bare) && !/[\t\n]/.test(bare) ? bare : cell;
+}
+
+/** What is between two apostrophes, if it needs a guard. */
+function enclosedText(cell: string): string | undefined {
+  return /^'[^'"]*'$/.test(cell) ? markedText(cell.slice(0, -1)) : undefined;
 }
 
 /** Parses JSON. Throws {@link CellError}, also if a number would be rounded or a member dropped. */

@@ -5,6 +5,7 @@ import { jsonSchemaOf } from "@destiny/core/service/values/standard-schema";
 import { afterAll, expect, test } from "vitest";
 import { z } from "zod";
 import { csvLine } from "../../output/csv-text.ts";
+import { ALL_DOUBTS, type DoubtKind } from "../doubts.ts";
 import { Argument } from "./argument.ts";
 import { checkFile } from "./check-file.ts";
 import { type ReadingOptions, type Row, reasonHeadingOf } from "./table.ts";
@@ -16,6 +17,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const Item = z.object({ itemId: z.string(), price: z.number() });
 const DATE = z.iso.date();
 const TIME = z.iso.datetime();
+const zoneOf = (zone: string, name = "") => new Map([[name, zone]]);
 
 async function read(content: string | Buffer, schema: z.ZodType = Item, options: ReadingOptions = {}) {
   writeFileSync(path, content);
@@ -38,6 +40,21 @@ const readCell = (cell: string, x: z.ZodType, options?: ReadingOptions) =>
 test.for<[string, z.ZodType, unknown, ReadingOptions?]>([
   ["007", z.string(), "007"],
   ['="007"', z.string(), "007"],
+  ["'4000123412341234'", z.string(), "4000123412341234"],
+  ["'-68.32'", z.number(), -68.32],
+  ["2030010112345678\t", z.string(), "2030010112345678"],
+  ["\tT2030A1", z.string(), "T2030A1"],
+  ["'007\t", z.string(), "007"],
+  ["'\"6'\"", z.string(), "6'"],
+  ["'tis the dogs'", z.string(), "'tis the dogs'"],
+  ["\tindented", z.string(), "\tindented"],
+  ["2024-01-15 10:00", TIME, "2024-01-15T09:00:00Z", { timeZone: zoneOf("Europe/Berlin") }],
+  ["2024-07-15 10:00", TIME, "2024-07-15T08:00:00Z", { timeZone: zoneOf("Europe/Berlin") }],
+  ["2024-07-15 10:00 PM America/New_York", TIME, "2024-07-16T02:00:00Z", { timeZone: zoneOf("UTC") }],
+  ["2024-10-27T02:30:00+01:00[Europe/Berlin]", TIME, "2024-10-27T01:30:00Z"],
+  ["2024-07-15 10:00 am pdt", TIME, "2024-07-15T17:00:00Z", { timeZone: zoneOf("-07:00", "PDT") }],
+  ["2024-07-15 10:00:00 GMT+5:30", TIME, "2024-07-15T04:30:00Z"],
+  ["2024-07-15 10:00 PST", DATE, "2024-07-15", { dropTime: true }],
   [" a\nb ", z.string(), " a\nb "],
   ["12345678901234567890", z.string(), "12345678901234567890"],
   ["0,125", z.number(), 0.125],
@@ -63,7 +80,7 @@ test.for<[string, z.ZodType, unknown, ReadingOptions?]>([
   ["2/2/2024 0:00", DATE, "2024-02-02"],
   ["Feb 1, 2024", DATE, "2024-02-01", { dates: "dmy" }],
   ["01/02/2024", DATE.nullable(), "2024-01-02", { dates: "mdy" }],
-  ["2024-02-01 12:30 AM", TIME, "2024-01-31T23:30:00Z", { utcOffset: "+01:00" }],
+  ["2024-02-01 12:30 AM", TIME, "2024-01-31T23:30:00Z", { timeZone: zoneOf("+01:00") }],
   ["2024-02-01 10:00:00.123456+02", z.iso.datetime({ offset: true }), "2024-02-01T10:00:00.123456+02:00"],
   ["1.012,50-", z.number(), -1012.5],
   ["($1,012.50)", z.number(), -1012.5, { unit: ["$"] }],
@@ -85,10 +102,10 @@ test.for<[string, z.ZodType, unknown, ReadingOptions?]>([
   ["45292", DATE, "2024-01-01", { serialDates: "1900" }],
   ["2/13/2024 12:00:00 AM", DATE, "2024-02-13"],
   ["2024-02-01 23:00", DATE, "2024-02-01", { dropTime: true }],
-  ["43830,75", TIME, "2024-01-01T18:00:00Z", { serialDates: "1904", utcOffset: "+00:00" }],
+  ["43830,75", TIME, "2024-01-01T18:00:00Z", { serialDates: "1904", timeZone: zoneOf("+00:00") }],
   ["20240201103000 CET", TIME, "2024-02-01T09:30:00Z"],
-  ["2024-02-01-10.30.00.5", TIME, "2024-02-01T10:30:00.5Z", { utcOffset: "+00:00" }],
-  ["2024-02-01", TIME, "2024-01-31T23:00:00Z", { utcOffset: "+01:00" }],
+  ["2024-02-01-10.30.00.5", TIME, "2024-02-01T10:30:00.5Z", { timeZone: zoneOf("+00:00") }],
+  ["2024-02-01", TIME, "2024-01-31T23:00:00Z", { timeZone: zoneOf("+01:00") }],
   ["A", z.string().regex(/a/i), "A", { typesOnly: true }],
 ])("the cell %j has its value, also in a file of refused rows", async ([cell, x, value, options]) => {
   const { file, rows, values } = await readCell(cell, x, options);
@@ -114,6 +131,7 @@ test.for<[string, z.ZodType, string, ReadingOptions?]>([
   ["01/02/2024", DATE, "--dates dmy or --dates mdy"],
   ["01/02/2024", z.coerce.date(), "no single type"],
   ["45000", z.coerce.date(), "names no type"],
+  ["45000\t", z.coerce.date(), "names no type"],
   ["45000.5", z.coerce.date().nullable(), "names no type"],
   ["null", z.coerce.date(), "names no type"],
   ["", z.coerce.date(), "is empty"],
@@ -123,7 +141,7 @@ test.for<[string, z.ZodType, string, ReadingOptions?]>([
   ["13/02/24", DATE, "--dates dmy, mdy or ymd", { firstYear: 2000 }],
   ["01022024", DATE, "--dates dmy or --dates mdy"],
   ["1 jui 2024", DATE, "no day"],
-  ["00.00.0000", DATE, "--null '00.00.0000'"],
+  ["00.00.0000", DATE.optional(), "--null '00.00.0000'"],
   ["NULL", z.int(), "needs one", { null: ["NULL"] }],
   ["5 USD", z.number(), "--unit 'USD'", { unit: ["EUR"] }],
   ["(-5)", z.number(), "more than one sign"],
@@ -132,7 +150,11 @@ test.for<[string, z.ZodType, string, ReadingOptions?]>([
   ["45292", DATE, "--serial-dates 1900 for 2024-01-01, or --serial-dates 1904 for 2028-01-02"],
   ["2102", DATE, "is no complete date[^-]*2030-12-31\n"],
   ["2024-02-01 10:00", DATE, "is no date"],
-  ["2024-02-01 10:00", TIME, "no time zone"],
+  ["2024-02-01 10:00", TIME, "no time zone.*--time-zone"],
+  ["2024-02-01 10:00 EST", TIME, "--time-zone EST=", { timeZone: zoneOf("Europe/Berlin") }],
+  ["2024-10-27 02:30", TIME, "twice or never.*\\+02:00 or \\+01:00", { timeZone: zoneOf("Europe/Berlin") }],
+  ["2024-03-31 02:30 Europe/Berlin", TIME, "twice or never"],
+  ["2024-03-31 02:30 Europe/Atlantis", TIME, "unknown time zone"],
 ])("the cell %j is a mistake", async ([cell, x, words, options]) => {
   await expect(readCell(cell, x, options)).rejects.toThrow(new RegExp(`^row 2, column "x": .*${words}`));
 });
@@ -175,7 +197,11 @@ test.for<[string, string | Buffer]>([
 
 test.for<[string, string, ReadingOptions]>([
   ["--quotes loose", 'itemId,price\n24",1.5', { quotes: "loose" }],
-  ["--quotes none", 'itemId,price,\n24",1.5,"a', { quotes: "none", ignore: [""] }],
+  ["--quotes padded", 'itemId,price\n"24"""\t,\t"1.5"', { quotes: "padded" }],
+  ["--quotes padded", '"itemId"\t,\t"price"\n"24"""\t,1.5', { quotes: "padded" }],
+  ["--quotes padded", 'itemId\tprice\n"24""" \t "1.5"', { quotes: "padded" }],
+  ['--ignore "#3"', 'itemId,price,in $US\n"24""",1.5,9', { ignore: ["#3"] }],
+  ["--quotes none", 'itemId,price,\n24",1.5,"a', { quotes: "none", ignore: [""], accept: ["cells"] }],
   ["--quotes backslash", 'itemId,price\n"24\\"",1.5', { quotes: "backslash" }],
   ["--ragged-rows", 'itemId,price\n"24""",1.5,\n\x1a', { raggedRows: true }],
   ["--header", '"24""";1.5', { header: "itemId,price" }],
@@ -199,22 +225,59 @@ test("no separator is guessed, and a ragged row loses no value", async () => {
   );
 });
 
-test.for<[string, RegExp]>([
-  ["4.00638E+12,1\n4E+12,1", /^warning: row 2, column "itemId": .* lost digits.*also in 1 later row\)$/],
-  ["123456789012345000,1", /after the 15th/],
-  ["2-Sep,1", /into a date/],
-  ["#REF!,1", /error of a spreadsheet/],
-  ["\\N,1", /--null '\\N'/],
-  ["MÃ¼ller,1", /--encoding/],
-  ["a,1\nTotal:,1\nb,1", /row 3: .*--skip-row "Total:"/],
-  ["a,0.1\nb,0.2\n,0.3", /row 4, column "price": .*--to-row 3/],
-  ["a,1\nb,1\nc,2\nRazem,4", /--to-row 4/],
-  ["'NULL,1\nSÃO,2\nTotal Ltd,3", /^$/],
-  ["12E45,1\n#12,1\nc,2\nd,4\ne,1", /^$/],
-])("the rows %j are read with the warning %s", async ([content, warning]) => {
-  const { lines, values } = await read(`itemId,price\n${content}`);
-  expect(lines.join("\n")).toMatch(warning);
-  expect(values).toHaveLength(content.split("\n").length);
+const cards = (ends: string): string =>
+  [...ends].map((end, at) => `400012341234${at}23${end},${2 * at + 1}`).join("\n");
+
+test.for<[string, DoubtKind, RegExp]>([
+  ["4.00638E+12,1\n4E+12,1", "digits", /^row 2, column "itemId": .* lost digits.*also in row 3\)$/],
+  ["123456789012345000,1", "digits", /after the 15th/],
+  [cards("000"), "digits", /after the 15th.*rows 3, 4/],
+  ["2-Sep,1", "codes", /into a date/],
+  ["A-1,1\nMar-01,1", "codes", /into a date/],
+  ["#REF!,1", "errors", /error of a spreadsheet: correct it/],
+  ["\\N,1\n".repeat(13).trim(), "nulls", /rows 3, 4, .*, 12 and 2 later rows/],
+  ["'DE89370400440532013000',1", "guards", /remove that mark/],
+  ["`4000123412341234,1", "guards", /remove that mark/],
+  ["MÃ¼ller,1", "encoding", /as UTF-8/],
+  ["a,1\nTotal:,1\nb,1", "totals", /row 3: .*--skip-row "Total:"/],
+  ["a,1\nb,2\nGraz Total,3\nc,5", "totals", /row 4: .*--skip-row "Graz Total"/],
+  ["a,0.1\nb,0.2\n,0.3", "totals", /row 4, column "price": .*--to-row 3/],
+  ["a,1\nb,1\nc,2\nRazem,4", "totals", /--to-row 4/],
+])("the rows %j are refused until the doubt %s is accepted", async ([rows, kind, said]) => {
+  const content = `itemId,price\n${rows}`;
+  const others = ALL_DOUBTS.filter((each) => each !== kind);
+  await expect(read(content, Item, { accept: others })).rejects.toThrow(`add --accept ${kind} to send`);
+  const { lines, values } = await read(content, Item, { accept: [kind] });
+  expect(lines.join("\n").replace(`accepted (${kind}): `, "")).toMatch(said);
+  expect(values).toHaveLength(rows.split("\n").length);
+});
+
+const LONG_IDS = Array.from({ length: 2_000 }, (_, at) => `${123_456_789_012_345_000n + BigInt(at)},1`);
+
+test.for([
+  "'NULL,1\nSÃO,2\nTotal Ltd,4",
+  "12E45,1\n#12,1\nc,2\nd,4\ne,1",
+  "Jan-24,1\nFeb-24,1",
+  "'s-Hertogenbosch,1\n'90s,1\n'4000123412341234,1",
+  cards("0700351"),
+  LONG_IDS.join("\n"),
+])("the ordinary rows of case %# raise no doubt", async (rows) => {
+  expect((await read(`itemId,price\n${rows}`)).lines).toEqual([]);
+});
+
+test.for(["1,100,a\n2,200,b\n3,300,", "1,10,a\n2,20,b\n3,30,c\n4,60,d"])(
+  "a last row that is a sum by chance raises no doubt: %j",
+  async (rows) => {
+    const Line = z.object({ id: z.int(), sum: z.number(), note: z.string() });
+    expect((await read(`id,sum,note\n${rows}`, Line)).lines).toEqual([]);
+  },
+);
+
+test("many accepted doubts hide no other", async () => {
+  const names = Array.from({ length: 120 }, (_, at) => `c${at}`);
+  const Wide = z.object(Object.fromEntries(names.map((name) => [name, z.string()])));
+  const content = [names, names.map(() => "NULL"), names.map(() => "#REF!")].join("\n");
+  await expect(read(content, Wide, { accept: ["nulls"] })).rejects.toThrow("--accept errors");
 });
 
 const Voucher = z.object({
@@ -227,14 +290,14 @@ test.for<[string, ReadingOptions, RegExp]>([
   [
     "day\n46074\n2102",
     { serialDates: "1900" },
-    /^warning: row 3, column "day": "2102" is read as 1905-10-02/,
+    /^accepted \(\w+\): row 3, column "day": "2102" is read as 1905-10-02/,
   ],
-  ["day\n'2102", { serialDates: "1900" }, /^warning: row 2, .* is read as 1905-10-02/],
-  ['day\n"=""2102"""', { serialDates: "1900" }, /^warning: row 2, .* is read as 1905-10-02/],
+  ["day\n'2102", { serialDates: "1900" }, /^accepted \(\w+\): row 2, .* is read as 1905-10-02/],
+  ['day\n"=""2102"""', { serialDates: "1900" }, /^accepted \(\w+\): row 2, .* is read as 1905-10-02/],
   [
     "day\n210226\n41225\n150110",
     { serialDates: "1900", dates: "dmy", firstYear: 1970 },
-    /^warning: row 3, .* reads "41225" as a count of days/,
+    /^accepted \(\w+\): row 3, .* reads "41225" as a count of days/,
   ],
   ["day;text\n46074;41225\n46075;a", { serialDates: "1900" }, /^column "day": .*$/],
   [
@@ -243,9 +306,9 @@ test.for<[string, ReadingOptions, RegExp]>([
     /^column "day": the flags read "1.2.71" as 1971-02-01, up to "13.2.55" as 2055-02-13$/,
   ],
   ["text;sum\n1.234;1.234", { decimal: "comma" }, /^column "sum": the flags read "1.234" as 1234$/],
-  ["day\n2024-01-31T23:00:00Z", { dropTime: true }, /^warning: .* its day in UTC/],
-  ["sum\n5 kg\n0\n500 g", { unit: ["g", "kg"] }, /^warning: row 4, .* another unit than "5 kg"/],
-  ["sum\n900\n1.5k", { unit: ["k"] }, /^warning: row 3, .* another unit than "900"/],
+  ["day\n2024-01-31T23:00:00Z", { dropTime: true }, /^accepted \(\w+\): .* its day in UTC/],
+  ["sum\n5 kg\n0\n500 g", { unit: ["g", "kg"] }, /^accepted \(\w+\): row 4, .* another unit than "5 kg"/],
+  ["sum\n900\n1.5k", { unit: ["k"] }, /^accepted \(\w+\): row 3, .* another unit than "900"/],
   [
     "sum\n5 CR\n6 DR",
     { unit: ["CR"], negative: ["DR"] },
@@ -254,18 +317,26 @@ test.for<[string, ReadingOptions, RegExp]>([
   [
     "sum;text\nNA;NA\nNULL;NULL",
     { null: ["NA", "NULL"] },
-    /^warning: row 2, column "text": "NA" is a valid.*$/,
+    /^accepted \(\w+\): row 2, column "text": "NA" is a valid.*$/,
   ],
-  ["sum,text\n1,a\n1,5,", { raggedRows: true }, /^warning: row 3: it has 3 cells, and the first row has 2/],
+  [
+    "sum,text\n1,a\n1,5,",
+    { raggedRows: true },
+    /^accepted \(\w+\): row 3: it has 3 cells, and the first row has 2/,
+  ],
   ["sum,text\n1,a,\n2,b,", { raggedRows: true }, /^$/],
   [
     "text,sum\na,1,5",
     { raggedRows: true, ignore: [""] },
-    /^warning: row 2: "5" .* rest of the value in "sum"/,
+    /^accepted \(\w+\): row 2: "5" .* rest of the value in "sum"/,
   ],
-  ['text\n"a"\n24"', { quotes: "none" }, /^warning: row 2, .* under --quotes none: check that rule$/],
-  ['text,sum\n"a,1\n"b",2', { quotes: "loose" }, /^warning: row 2, .* under --quotes loose/],
-  ['text\n"\\"C:\\\\a"\n"C:\\temp"', { quotes: "backslash" }, /^warning: row 3: .* as "t"$/],
+  [
+    'text\n"a"\n24"',
+    { quotes: "none" },
+    /^accepted \(\w+\): row 2, .* under --quotes none: try another rule$/,
+  ],
+  ['text,sum\n"a,1\n"b",2', { quotes: "loose" }, /^accepted \(\w+\): row 2, .* under --quotes loose/],
+  ['text\n"\\"C:\\\\a"\n"C:\\temp"', { quotes: "backslash" }, /^accepted \(\w+\): row 3: .* as "t"$/],
   [
     "text;sum\nSum;\nSum;5\nSum;\na;1",
     { skipRow: ["Sum"] },
@@ -275,7 +346,13 @@ test.for<[string, ReadingOptions, RegExp]>([
   ["Name\nAda", { header: "text" }, /^row 1 is read as data: .*Name/],
   ["text\na\nŁ", { encoding: "windows-1252" }, /^row 3 has "Å.*check --encoding$/],
 ])("%j with the flags %j is not read silently", async ([content, options, said]) => {
-  expect((await read(content, Voucher, options)).lines.join("\n")).toMatch(said);
+  const { lines } = await read(content, Voucher, { ...options, accept: ALL_DOUBTS });
+  expect(lines.join("\n")).toMatch(said);
+  const isRefused = await read(content, Voucher, options).then(
+    () => false,
+    () => true,
+  );
+  expect(isRefused).toBe(said.source.startsWith("^accepted"));
 });
 
 test("--ignore-others names what it leaves out, and the members that stay empty", async () => {
@@ -284,7 +361,7 @@ test("--ignore-others names what it leaves out, and the members that stay empty"
 });
 
 test("headings with dots fill nested objects, and texts that were marked for spreadsheets come back", async () => {
-  const cities = ["=1+1", "007", "", "null", null, "'s-Hertogenbosch", "\u001b[0m"];
+  const cities = ["=1+1", "007", "6'", "'007'", "7\t", "", "null", null, "'s-Hertogenbosch", "\u001b[0m"];
   const content = ["Address.City", ...cities].map((city) => csvLine([city])).join("");
   const { values } = await read(content, z.object({ address: z.object({ city: z.string().nullable() }) }));
   expect(values).toEqual(cities.map((city) => ({ address: { city } })));

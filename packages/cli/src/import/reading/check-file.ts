@@ -3,19 +3,12 @@ import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { uploadedIn } from "@destiny/core/service/values/declared/what-has-left";
 import { UsageError } from "../../output/failure.ts";
 import { counted } from "../../output/print.ts";
+import { doubtLine, refuseDoubts } from "../doubts.ts";
 import type { Argument } from "./argument.ts";
 import { CsvTable } from "./csv-table.ts";
 import { JsonTable } from "./json-table.ts";
 import { SourceFile } from "./source-file.ts";
-import {
-  type Inspection,
-  type Mistake,
-  quoted,
-  type ReadingOptions,
-  ROW_BYTES_MAX,
-  type Row,
-  type Table,
-} from "./table.ts";
+import { type Mistake, quoted, type ReadingOptions, ROW_BYTES_MAX, type Row, type Table } from "./table.ts";
 
 const SHOWN_MAX = 20;
 
@@ -47,7 +40,7 @@ export function fileIdOf({ digest }: CheckedFile, command: string, name = ""): s
     .digest("hex");
 }
 
-/** Reads the whole file. Reports the first mistakes, and throws a {@link UsageError} if there are any. */
+/** Reads the whole file. Reports the first mistakes and doubts. Throws a {@link UsageError} unless it has only accepted doubts. */
 export async function checkFile(
   path: string,
   argument: Argument,
@@ -95,14 +88,21 @@ export async function checkFile(
     count += some.length;
     reporter.update(`${counted(count, "row")} checked`);
   }
-  for (const line of [...findingsOf(inspection), ...samples.lines()]) reporter.line(line);
+  const doubts = (inspection?.findings() ?? []).map((each) => ({ ...each, text: lineOf(each, each) }));
+  const notes = [...(inspection?.notes() ?? []), ...samples.lines()];
+  for (const line of [...doubts.map((each) => doubtLine(each, options)), ...notes]) reporter.line(line);
   if (skipRow || options.toRow || all > count) reporter.line(`${counted(all - count, "row")} left out`);
   if (lastFitting > 0 && lastWrong > lastFitting && inspection)
     reporter.line(`if only totals or remarks follow row ${lastFitting}, give --to-row ${lastFitting}`);
-  if (wrong === 0) return { table, count, digest: hash.digest("hex"), rows };
-  const shown = wrong > SHOWN_MAX ? `, of which ${SHOWN_MAX} are shown` : "";
+  if (wrong > 0) throw mistakesError(path, wrong, uploaded);
+  refuseDoubts(doubts, options);
+  return { table, count, digest: hash.digest("hex"), rows };
+}
+
+function mistakesError(path: string, count: number, uploaded: string | undefined): UsageError {
+  const shown = count > SHOWN_MAX ? `, of which ${SHOWN_MAX} are shown` : "";
   const sent = uploaded === undefined ? "Nothing was sent" : `No row was sent. ${uploaded}`;
-  throw new UsageError(`${path} has ${counted(wrong, "mistake")}${shown}. ${sent}`);
+  return new UsageError(`${path} has ${counted(count, "mistake")}${shown}. ${sent}`);
 }
 
 async function openTable(file: SourceFile, { row }: Argument, options: ReadingOptions): Promise<Table> {
@@ -130,11 +130,6 @@ function mistakesOf({ mistakes, value }: Row, json: string, argument: Argument):
   } catch (error) {
     return [{ message: (error as Error).message }];
   }
-}
-
-function findingsOf(inspection: Inspection | undefined): string[] {
-  if (inspection === undefined) return [];
-  return [...inspection.warnings().map((each) => `warning: ${lineOf(each, each)}`), ...inspection.notes()];
 }
 
 function lineOf({ number }: Pick<Row, "number">, { column, message }: Mistake): string {

@@ -18,7 +18,8 @@ import {
   type Table,
 } from "./table.ts";
 
-const QUOTES_ADVICE = '--quotes loose (for 24" in a cell), --quotes backslash (for \\") or --quotes none';
+const QUOTES_ADVICE =
+  '--quotes padded (for a tab or a space beside "), --quotes loose (for 24" in a cell), --quotes backslash (for \\") or --quotes none';
 /** Programs for DOS and for mainframes end a file with this character. */
 const END_OF_FILE = "\x1a";
 
@@ -55,11 +56,11 @@ export class CsvTable implements Table {
   }
 
   async *rows(): AsyncGenerator<Row[]> {
-    const { separator: delimiter, cells: headings, isPadded: ltrim } = this.#header;
+    const { separator: delimiter, cells: headings, isPadded } = this.#header;
     const parser = parse({
       ...parserOptions(this.#options),
+      ...(isPadded && { ltrim: true }),
       delimiter,
-      ltrim,
       raw: this.#options.quotes === "backslash",
       max_record_size: ROW_BYTES_MAX,
     });

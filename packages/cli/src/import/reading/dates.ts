@@ -1,8 +1,13 @@
 import { CellError, type ReadingOptions } from "./table.ts";
+import { offsetOf } from "./time-zones.ts";
 
 const LANGUAGES = ["en", "de", "fr", "es", "it", "nl", "pt"];
-const WITH_TIME =
-  /^(.+?)(?:T|,? +)(\d\d?):(\d\d)(?::(\d\d)([.,]\d+)?)?\s*([ap]m)?\s*(Z|UTC|GMT|CES?T|[+-]\d\d(?::?\d\d)?)?$/i;
+/** An offset, an abbreviation or a place. The place may follow an offset in brackets, as Java and Temporal write it. */
+const ZONE = /((?:UTC|GMT)? ?[+-]\d\d?(?::?\d\d)?|(?![ap]m\b)[a-z]{1,5}|[a-z]+\/[\w/+-]+)(?:\[[\w/+-]+\])?/;
+const WITH_TIME = new RegExp(
+  `^(.+?)(?:T|,? +)(\\d\\d?):(\\d\\d)(?::(\\d\\d)([.,]\\d+)?)?\\s*(?:([ap]m)\\s*)?(?:${ZONE.source})?$`,
+  "i",
+);
 /** As in 20301231235900, 20301231T235900Z and Db2's 2030-12-31-23.59.00. */
 const WITHOUT_COLONS =
   /^(\d{8}(?=[T ]?\d{6})|\S{8,11}(?=[ -]\d\d\.\d\d\.))[T -]?(\d\d)\.?(\d\d)\.?(\d\d)(?!\d)/;
@@ -10,13 +15,11 @@ const MIDNIGHT = /[T ](0?0:00(:00(\.0+)?)?|12:00(:00)? ?AM)$/i;
 const SEPARATED = /^([\p{L}\d]+)[-/., ]+([\p{L}\d]+)[-/.,' ]+(\d+)\.?$/u;
 const JOINED = [/^(\d\d?)(\p{L}+)(\d+)$/u, /^(\d\d)(\d\d)((?:19|20|99)?\d\d)$/, /^([129]\d{3})(\d\d)(\d\d)$/];
 const NO_DATE = "is no date: write it like 2030-12-31";
-const NO_ZONE =
-  "has no time zone: add one. If all times of the file have one offset, with no change to or from summer time, give it like --utc-offset +01:00";
+const NO_ZONE = "has no time zone: give the zone of the file's times, like --time-zone Europe/Berlin";
 /** A spreadsheet's count of days, perhaps with a time. */
 export const SERIAL: RegExp = /^[1-9]\d{3,4}([.,]\d+)?$/;
 /** As a count of days, this is before 1928. More often it is a day and a month, or a year. */
 const FOUR_DIGITS = /^\d{4}(?:[.,]\d+)?$/;
-const ZONES: Readonly<Record<string, string>> = { CET: "+01:00", CEST: "+02:00" };
 /** The day 0 of each system. That of 1900 counts a 29 February which did not exist. */
 const SERIAL_ORIGINS = { 1900: Date.UTC(1899, 11, 30), 1904: Date.UTC(1904, 0, 1) };
 
@@ -50,7 +53,7 @@ export function readDateTime(cell: string, options: ReadingOptions, pattern: Reg
   if (date === undefined) throw new CellError("is no date with a time: write it like 2030-12-31T23:59:00Z");
   const local = `${readDate(date, options)}T${hourOf(Number(hour), half)}:${minute}:${second}`;
   const fraction = part.replace(",", ".");
-  const offset = offsetOf(zone ?? options.utcOffset);
+  const offset = offsetOf(local, zone?.trim(), options);
   const time = new Date(local + (offset || "Z"));
   if (Number.isNaN(time.getTime())) throw new CellError("is no time of the day");
   const written = local + fraction + offset;
@@ -137,13 +140,6 @@ function hourOf(hour: number, half: string | undefined): string {
   if (half === undefined) return twoDigits(hour);
   if (hour > 12) throw new CellError("is no time of the day");
   return twoDigits((hour % 12) + (half.toLowerCase() === "pm" ? 12 : 0));
-}
-
-function offsetOf(zone: string | undefined): string {
-  if (zone === undefined) return "";
-  return /^[+-]/.test(zone)
-    ? `${zone.slice(0, 3)}:${zone.length > 3 ? zone.slice(-2) : "00"}`
-    : (ZONES[zone.toUpperCase()] ?? "Z");
 }
 
 function twoDigits(value: number): string {

@@ -3,10 +3,7 @@ import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { protectedText } from "./cells.ts";
 import { doubtOfDate, SERIAL } from "./dates.ts";
 import { type Column, valueIn } from "./header.ts";
-import { type Mistake, quoted, type ReadingOptions, type Row } from "./table.ts";
-
-/** A doubt about a row. Only the first one of each kind is shown. */
-type Doubt = Mistake & { readonly kind: string };
+import { quoted, type ReadingOptions, type Row, type Suspicion } from "./table.ts";
 
 interface Reading {
   readonly cell: string;
@@ -39,7 +36,7 @@ const READING_FLAGS = [
   "firstYear",
   "serialDates",
   "dropTime",
-  "utcOffset",
+  "timeZone",
   "quotes",
   "raggedRows",
   "ignore",
@@ -59,7 +56,7 @@ export class FlagEffects {
   }
 
   /** Takes the next row that has no mistake. */
-  doubtsOf({ cells = [], value, source = "" }: Row): Doubt[] {
+  suspicionsOf({ cells = [], value, source = "" }: Row): Suspicion[] {
     if (!this.#hasFlags) return [];
     const doubts = [this.#doubtOfLength(cells.length) ?? [], doubtOfBackslash(source) ?? []].flat();
     cells.forEach((text, at) => {
@@ -67,9 +64,9 @@ export class FlagEffects {
       const cell = text.trim();
       const doubt = column?.member ? this.#doubtOfCell(column, cell, value) : this.#doubtOfRest(at, cell);
       if (doubt === undefined) return;
-      const kind = `${at} ${doubt.kind}`;
       doubts.push({
-        kind,
+        kind: doubt.kind,
+        topic: `${at} ${doubt.topic}`,
         column: column?.heading || undefined,
         message: `${quoted(cell)} ${doubt.message}`,
       });
@@ -89,58 +86,62 @@ export class FlagEffects {
   }
 
   /** Further separators at the end of every row are harmless. */
-  #doubtOfLength(length: number): Doubt | undefined {
+  #doubtOfLength(length: number): Suspicion | undefined {
     this.#firstLength ??= length;
     if (length === this.#firstLength || Math.max(length, this.#firstLength) <= this.#columns.length)
       return undefined;
-    const cause = "a separator within a value may have moved the cells of the longer row";
+    const cause =
+      "a separator within a value may have moved the cells of the longer row. Enclose such a value in quotation marks";
     return {
-      kind: "length",
+      kind: "cells",
+      topic: "length",
       message: `it has ${length} cells, and the first row has ${this.#firstLength}: ${cause}`,
     };
   }
 
-  #doubtOfRest(at: number, cell: string): Doubt | undefined {
+  #doubtOfRest(at: number, cell: string): Suspicion | undefined {
     const before = this.#columns[at - 1];
     if (this.#columns[at]?.heading || cell === "" || before?.member === undefined) return undefined;
     const message = `has no heading and is left out, but may be the rest of the value in ${quoted(before.heading)}`;
-    return { kind: "rest", message };
+    return { kind: "cells", topic: "rest", message };
   }
 
-  #doubtOfCell(column: WatchedColumn, cell: string, row: unknown): Doubt | undefined {
+  #doubtOfCell(column: WatchedColumn, cell: string, row: unknown): Suspicion | undefined {
     const { null: nulls, quotes } = this.#options;
     if (nulls?.includes(cell))
       return NO_TEXT.test(cell) || !isPlain(column, cell)
         ? undefined
         : {
-            kind: `null ${cell}`,
+            kind: "nulls",
+            topic: cell,
             message: "is a valid value of this column, and --null reads it as no value",
           };
-    if (quotes !== undefined && LEFT_QUOTES.test(cell))
+    if (quotes !== undefined && quotes !== "padded" && LEFT_QUOTES.test(cell))
       return {
         kind: "quotes",
-        message: `has these quotation marks under --quotes ${quotes}: check that rule`,
+        topic: "left",
+        message: `has these quotation marks under --quotes ${quotes}: try another rule`,
       };
     return this.#doubtOfValue(column, cell, valueIn(row, column));
   }
 
-  #doubtOfValue(column: WatchedColumn, cell: string, value: unknown): Doubt | undefined {
+  #doubtOfValue(column: WatchedColumn, cell: string, value: unknown): Suspicion | undefined {
     if (cell === "" || (typeof value !== "number" && typeof value !== "string")) return undefined;
     addToRange(column, { cell, value });
     if (typeof value === "number") return value === 0 ? undefined : this.#doubtOfUnit(column, cell);
     const text = protectedText(cell)?.trim() ?? cell;
     const message = column.needsFlags && doubtOfDate(text, value);
-    return message ? { kind: "date", message } : doubtOfNotation(column, text);
+    return message ? { kind: "dates", topic: "value", message } : doubtOfNotation(column, text);
   }
 
-  #doubtOfUnit(column: WatchedColumn, cell: string): Doubt | undefined {
+  #doubtOfUnit(column: WatchedColumn, cell: string): Suspicion | undefined {
     const { unit: units = [], negative = [] } = this.#options;
     const [unit = ""] = units.filter((each) => cell.includes(each)).sort((a, b) => b.length - a.length);
     if (unit === "" && negative.some((each) => cell.includes(each))) return undefined;
     column.amount ??= { cell, unit };
     if (unit === column.amount.unit) return undefined;
     const message = `has another unit than ${quoted(column.amount.cell)}, and --unit converts nothing`;
-    return { kind: `unit ${unit}`, message };
+    return { kind: "units", topic: unit, message };
   }
 }
 
@@ -156,23 +157,25 @@ function addToRange(column: WatchedColumn, reading: Reading): void {
 }
 
 /** A spreadsheet saves the date 041225 as 41225, which is also a count of days. */
-function doubtOfNotation(column: WatchedColumn, cell: string): Doubt | undefined {
+function doubtOfNotation(column: WatchedColumn, cell: string): Suspicion | undefined {
   const isSerial = SERIAL.test(cell) && !isPlain(column, cell);
   column.notation ??= { cell, isSerial };
   if (isSerial === column.notation.isSerial) return undefined;
   const serial = quoted(isSerial ? cell : column.notation.cell);
   return {
-    kind: "notation",
+    kind: "dates",
+    topic: "notation",
     message: `has another notation than ${quoted(column.notation.cell)}: --serial-dates reads ${serial} as a count of days, but it may be a date that has lost a leading zero`,
   };
 }
 
-function doubtOfBackslash(source: string): Doubt | undefined {
+function doubtOfBackslash(source: string): Suspicion | undefined {
   const escapes = source.match(QUOTED_TEXT)?.join("").match(/\\./gs);
   const lost = escapes?.find((pair) => !/^\\["\\]/.test(pair));
   if (lost === undefined) return undefined;
   return {
-    kind: "backslash",
+    kind: "quotes",
+    topic: "backslash",
     message: `--quotes backslash reads ${quoted(lost)} as ${quoted(lost.slice(1))}`,
   };
 }

@@ -7,8 +7,15 @@ import { isReasonHeading, quoted, type ReadingOptions } from "./table.ts";
 
 const SEPARATORS = [",", ";", "\t", "|"];
 const HEADER_ROW_MAX = 50;
+/** A heading that a shell passes on from between quotation marks. Advice names any other by its position. */
+const FITS_SHELL = /^[^"$`!\\\p{C}]{1,60}$/u;
 
-const QUOTING = { loose: { relax_quotes: true }, backslash: { escape: "\\" }, none: { quote: false } };
+const QUOTING = {
+  loose: { relax_quotes: true },
+  padded: { trim: true },
+  backslash: { escape: "\\" },
+  none: { quote: false },
+};
 
 /** Makes the parser give one record for each row of a spreadsheet. */
 export function parserOptions({ quotes }: ReadingOptions): object {
@@ -33,6 +40,8 @@ export interface Column {
     readonly read: CellReader;
     /** As `read`, but without any flag. */
     readonly readPlain: CellReader;
+    /** Whether a cell may stand for no value. */
+    readonly mayLack: boolean;
   };
 }
 
@@ -93,20 +102,19 @@ function firstRecords(
 /** Gives each heading its member. Throws if a column would be lost, or a member has no column or two. */
 export function columnsOf({ cells, number }: Header, row: Shape, options: ReadingOptions): Column[] {
   const place = number === 0 ? "--header" : `row ${number}`;
-  const columns = headingsOf(cells, options).map((heading): Column => {
+  const columns = headingsOf(cells, options).map((heading, at): Column => {
     if (heading === "" || isReasonHeading(heading) || options.ignore?.includes(heading)) return { heading };
     const found = memberOf(heading, row, options);
     if (found) {
       const { path, shape } = found;
-      return {
-        heading,
-        member: { path, read: cellReaderOf(shape, options), readPlain: cellReaderOf(shape, {}) },
-      };
+      const readers = { read: cellReaderOf(shape, options), readPlain: cellReaderOf(shape, {}) };
+      return { heading, member: { ...readers, path, mayLack: shape.mayLack } };
     }
     if (options.ignoreOthers && !options.column?.has(heading)) return { heading };
+    const name = FITS_SHELL.test(heading) ? heading : `#${at + 1}`;
     throw new UsageError(
       `${place}, column ${quoted(heading)}: the command takes only ${row.memberNames.join(", ")}: ` +
-        `give --column ${quoted(`${heading}=MEMBER`)} or --ignore ${quoted(heading)}, or --ignore-others for all such columns`,
+        `give --column "${name}=MEMBER" or --ignore "${name}", or --ignore-others for all such columns`,
     );
   });
   const paths = columns.flatMap(({ member }) => (member ? [member.path] : []));
@@ -144,7 +152,8 @@ function isPadded(separator: string, [, ...later]: readonly string[]): boolean {
 }
 
 function headingOf(cell: string): string {
-  return markedText(cell) ?? cell.trim();
+  // The search for the header keeps quotation marks that have spaces beside them.
+  return markedText(cell) ?? cell.trim().replace(/^"([^"]*)"$/, "$1");
 }
 
 /** The member that a heading names, if any. */

@@ -49,6 +49,11 @@ export class Shape {
     return this.#ofType(type).some((choice) => typesOf(choice) !== ALL_TYPES);
   }
 
+  /** Whether the value may be null or absent. */
+  get mayLack(): boolean {
+    return !this.isRequired || this.states("null");
+  }
+
   get memberNames(): string[] {
     return [...new Set(this.#choices.flatMap(({ properties = {} }) => Object.keys(properties)))];
   }

@@ -1,5 +1,7 @@
+import type { Acceptance, DoubtKind } from "../doubts.ts";
+
 /** How the user says that the file is to be read. */
-export interface ReadingOptions {
+export interface ReadingOptions extends Acceptance {
   readonly encoding?: string;
   readonly separator?: string;
   readonly decimal?: "point" | "comma";
@@ -13,15 +15,15 @@ export interface ReadingOptions {
   readonly firstYear?: number;
   readonly serialDates?: "1900" | "1904";
   readonly dropTime?: boolean;
-  /** The offset of times that have none, such as `+01:00`. */
-  readonly utcOffset?: string;
+  /** The zones that abbreviations in capitals stand for, and under "" the zone of times that have none. */
+  readonly timeZone?: ReadonlyMap<string, string>;
   /** The members that headings stand for. */
   readonly column?: ReadonlyMap<string, string>;
   readonly ignore?: readonly string[];
   readonly ignoreOthers?: boolean;
   /** The headings of a file without a header, with commas. */
   readonly header?: string | undefined;
-  readonly quotes?: "loose" | "backslash" | "none" | undefined;
+  readonly quotes?: "loose" | "padded" | "backslash" | "none" | undefined;
   readonly raggedRows?: boolean;
   /** A row with one of these cells is left out. */
   readonly skipRow?: readonly string[];
@@ -50,10 +52,22 @@ export interface Row {
   refusedLine(heading: string, reason: string): string;
 }
 
+/** What may be wrong with a row that fits the schema. */
+export interface Suspicion extends Mistake {
+  readonly kind: DoubtKind;
+  /** Suspicions of one kind and topic are shown as one. */
+  readonly topic: string;
+  /** Asked after the last row: whether a sound file has this many suspicions of the topic. */
+  readonly isOrdinary?: ((count: number) => boolean) | undefined;
+}
+
+/** The first suspicion of a topic, with the number of its row. */
+export type Finding = Suspicion & Pick<Row, "number">;
+
 /** Looks at all rows in their order, for what is no mistake and may still be wrong. */
 export interface Inspection {
   add(row: Row): void;
-  warnings(): (Mistake & Pick<Row, "number">)[];
+  findings(): Finding[];
   /** What the flags have done, for the user to check. */
   notes(): string[];
 }

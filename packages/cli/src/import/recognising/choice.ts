@@ -1,6 +1,7 @@
 import { deflateSync, inflateSync } from "node:zlib";
 import { UsageError } from "../../output/failure.ts";
 import { counted } from "../../output/print.ts";
+import type { Doubt } from "../doubts.ts";
 import type { CheckedFile, Reporter } from "../reading/check-file.ts";
 import { type KnownRows, Mark } from "./known-rows.ts";
 import type { Identity } from "./row-digests.ts";
@@ -43,11 +44,7 @@ export function withoutMarked(file: CheckedFile, marks: Uint8Array): CheckedFile
 
 /** Says which rows other imports have sent. */
 export function reportKnown(known: KnownRows, { line }: Reporter): void {
-  const { marks, sources, withOtherIdentity } = known;
-  if (withOtherIdentity.size > 0)
-    line(
-      `warning: changed rows of ${listOf(withOtherIdentity)} count as new, because they were imported without this --identity`,
-    );
+  const { marks, sources } = known;
   if (countMarked(marks) === 0) return;
   line(
     `earlier imports with rows of this file: ${listOf(new Set(sources.map(({ file, day }) => `${file} on ${day}`)))}`,
@@ -61,25 +58,32 @@ export function reportKnown(known: KnownRows, { line }: Reporter): void {
       line(`${counted(countMarked(marks, mark), "row")} ${words}: ${rangesOf(known, mark)}`);
 }
 
-/** Says which imports without notes have unknown rows. Throws if the user has asked to skip them. */
-export function reportUnknown(progressFiles: readonly string[], skips: boolean, { line }: Reporter): void {
-  if (progressFiles.length === 0) return;
-  const cause = `rows that an earlier version of Destiny has imported are not recognised, because the sheet of ${listOf(progressFiles)} has changed, is gone or needs other flags`;
-  if (skips)
-    throw new UsageError(
-      `${cause}: put that sheet back as it was and repeat its command, or remove its imported rows from this file and move that progress file away. Nothing was sent`,
-    );
-  line(`warning: ${cause}`);
+/** The doubts about earlier imports whose rows may be in the file without being recognised. */
+export function doubtsOfEarlierImports(
+  { withOtherIdentity }: KnownRows,
+  unknown: readonly string[],
+): Doubt[] {
+  const texts = [
+    withOtherIdentity.size > 0 &&
+      `changed rows of ${listOf(withOtherIdentity)} count as new, because they were imported without this --identity: remove such rows from this file`,
+    unknown.length > 0 &&
+      `rows that an earlier version of Destiny has imported are not recognised, because the sheet of ${listOf(unknown)} has changed, is gone or needs other flags: ` +
+        "put that sheet back as it was and repeat its command, or remove its imported rows from this file and move that progress file away",
+  ];
+  return texts.flatMap((text) => (text ? { kind: "earlier-imports", text } : []));
+}
+
+/** The doubt about a new `--name`, under which known rows would execute again. */
+export function doubtsOfNewName({ marks }: KnownRows): Doubt[] {
+  const known = countMarked(marks);
+  const text = `${known} of ${counted(marks.length, "row")} would execute again under this --name: to leave those out, add --skip-imported`;
+  return known === 0 ? [] : [{ kind: "repeats", text }];
 }
 
 /** For an import without a choice: throws if a row may execute twice. */
-export function refuseKnown({ marks, withOtherIdentity }: KnownRows, identity: Identity): void {
+export function refuseKnown({ marks }: KnownRows, identity: Identity): void {
   const known = countMarked(marks);
-  if (known === 0 && withOtherIdentity.size === 0) return;
-  if (known === 0)
-    throw new UsageError(
-      "earlier imports lack this --identity: if this file has no changed rows of theirs, add --skip-imported. Nothing was sent",
-    );
+  if (known === 0) return;
   const was = known === 1 ? "was" : "were";
   const caveat =
     identity.length > 0 ? "" : " Without --identity, a row with any changed value counts as new.";

@@ -3,6 +3,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, join } from "node:path";
 import { unlessFailing } from "@destiny/core/kernel/thrown";
+import { ALL_DOUBTS } from "../doubts.ts";
 import { Argument } from "../reading/argument.ts";
 import { type CheckedFile, checkFile, fileIdOf, SILENT } from "../reading/check-file.ts";
 import type { ReadingOptions } from "../reading/table.ts";
@@ -86,7 +87,8 @@ export class UnnotedImports {
       { path: stem },
       { path: stem.slice(0, -infix.length), name: infix.slice(1) },
     ]) {
-      const checked = checkFile(path, new Argument(saved.schema), this.#place.reading, SILENT);
+      const reading = { ...this.#place.reading, accept: ALL_DOUBTS };
+      const checked = checkFile(path, new Argument(saved.schema), reading, SILENT);
       const file = await checked.catch(() => undefined);
       if (file && fileIdOf(file, saved.command, name) === saved.id) return { path, name, file };
     }

@@ -71,7 +71,8 @@ async function prepare() {
   const source = new EtcdSource(from.url, 60_000);
   onTestFinished(() => source.close());
   const options = { replaces: true, shareBytes: 1_000_000, signal: new AbortController().signal };
-  const run = async () => new EtcdImport(source, await ImportTarget.open(store), options).run();
+  const run = async (more = {}) =>
+    new EtcdImport(source, await ImportTarget.open(store), { ...options, ...more }).run();
   /** Acts when the next import has checked the source, and read its first page for the copy. */
   const duringCopy = (act: () => unknown): void => {
     const real = source.grantedTtl.bind(source);
@@ -236,10 +237,11 @@ test("keys that expire in the store before the import ends do not count as copie
   expect(await run()).toMatchObject({ keys: 1, leases: 0, expired: 1 });
 });
 
-test("a lease of two years is shortened, and reported", async () => {
+test("a lease of two years stops the import, unless it may be shortened", async () => {
   const { to, source, run } = await prepare();
   vi.spyOn(source, "grantedTtl").mockResolvedValue(int64(63_072_000));
-  expect(await run()).toMatchObject({ keys: 2, shortenedLeases: 1 });
+  await expect(run()).rejects.toThrow(/--accept long-leases.*Nothing was changed/);
+  expect(await run({ shortensLeases: true })).toMatchObject({ keys: 2, shortenedLeases: 1 });
   expect(await to.ask("lease/timetolive", { ID })).toMatchObject({ grantedTTL: "31536000" });
 });
 

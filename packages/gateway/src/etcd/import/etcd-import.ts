@@ -30,6 +30,8 @@ export interface ImportReport {
 
 interface ImportOptions {
   readonly replaces: boolean;
+  /** Whether leases above the store's limit are shortened. Otherwise they stop the import. */
+  readonly shortensLeases?: boolean | undefined;
   /** The share of the importing client, if it has one. */
   readonly shareBytes?: number | undefined;
   readonly signal: AbortSignal;
@@ -86,14 +88,21 @@ export class EtcdImport {
     await this.#checkEmpty();
     const survey = await SourceSurvey.take(this.#source, revision);
     await this.#target.checkRoom(survey, this.#options.shareBytes);
-    await this.#forLeases(survey, (id) =>
-      Promise.all([this.#source.grantedTtl(id), this.#target.checkLease(id)]),
-    );
+    await this.#forLeases(survey, (id) => Promise.all([this.#checkTtl(id), this.#target.checkLease(id)]));
     await survey.checkUnchanged(this.#source);
     // The store has served its clients during the survey, which can take minutes.
     await this.#checkEmpty();
     this.#options.signal.throwIfAborted();
     return survey;
+  }
+
+  async #checkTtl(id: Int64): Promise<void> {
+    const seconds = (await this.#source.grantedTtl(id)).toNumber();
+    if (seconds <= TTL_SECONDS_MAX || this.#options.shortensLeases) return;
+    throw new Error(
+      `the lease ${id} lasts ${seconds} seconds, and the store would delete its keys after 365 days: ` +
+        "detach them from that lease, or add --accept long-leases and renew such leases in that time",
+    );
   }
 
   async #checkEmpty(): Promise<void> {
