@@ -24,7 +24,7 @@ let command: Command;
 let cluster: Up;
 
 async function up(...more: readonly string[]): Promise<void> {
-  command = new Command(["up", "--json", "--replicas", "3", ...more]);
+  command = new Command(["up", "--json", "--replicas", "3", "--protocol", "destiny", ...more]);
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);
     return command.stdout.endsWith("}\n");

@@ -135,7 +135,19 @@ test("a restored cluster is audited from the export that it was made from", {
   const directory = join(folder, "restored");
   await succeeds("export", "--dir", local.directory, "--out", exported);
   await local.stop();
-  await succeeds("init", "--from", exported, "--dir", directory, "--replicas", "3", "--program", module);
+  await succeeds(
+    "init",
+    "--from",
+    exported,
+    "--dir",
+    directory,
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--program",
+    module,
+  );
   const restored = new LocalCluster(directory, { service: module });
   onTestFinished(() => restored.stop());
   await restored.start();

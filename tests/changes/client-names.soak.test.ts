@@ -64,6 +64,8 @@ test("after a key is replaced, the new key, the old key's scheduled command, an 
       "init",
       "-n",
       "3",
+      "--protocol",
+      "destiny",
       "--from",
       pathOf("backup"),
       "--program",

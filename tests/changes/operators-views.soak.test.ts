@@ -46,7 +46,7 @@ async function statusWith(pattern: RegExp, folder = dir): Promise<string> {
 }
 
 test("a machine from destiny keys joins, and status, metrics and the offline commands show the later epochs", async () => {
-  await run("init", "--dir", dir, "--replicas", "3");
+  await run("init", "--dir", dir, "--replicas", "3", "--protocol", "destiny");
   const fresh = join(dir, "db7");
   const keys = ["keys", "--dir", fresh, "--host", "127.0.0.1", "--cluster", join(dir, "client.json")];
   expect((await destiny(...keys)).stderr).toContain("too few members of the cluster answer");

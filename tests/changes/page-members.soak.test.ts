@@ -7,7 +7,7 @@ import { until } from "../support/until.ts";
 const PATIENCE = { timeout: 90_000 };
 
 test("the live page replaces a dead replica, adds and removes one, and shows a refusal", async () => {
-  const up = new Command(["up", "--json", "--replicas", "3"]);
+  const up = new Command(["up", "--json", "--replicas", "3", "--protocol", "destiny"]);
   onTestFinished(async () => void (await up.interrupt()));
   const browser = await openBrowser();
   onTestFinished(() => browser.close());

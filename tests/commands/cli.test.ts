@@ -16,7 +16,16 @@ let cluster: string;
 beforeAll(async () => {
   folder = mkdtempSync(join(tmpdir(), "destiny-cli-"));
   cluster = join(folder, "cluster");
-  const { code, stdout, stderr } = await destiny("init", "--replicas", "3", "--dir", cluster, "--json");
+  const { code, stdout, stderr } = await destiny(
+    "init",
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    cluster,
+    "--json",
+  );
   expect([code, stderr]).toEqual([0, ""]);
   const { directory, replicaDirectories } = JSON.parse(stdout) as {
     directory: string;
@@ -81,7 +90,8 @@ const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["statu"], /Did you mean status\?/],
   [["up", "--replcas", "3"], /Did you mean --replicas\?/],
   [["up", "--replicas", "0"], /from 1 to/],
-  [["up", "--replicas", "2"], /give 3 to/],
+  [["up", "--replicas", "3"], /dqpbft needs 4 replicas.* or choose --protocol destiny/],
+  [["up", "--replicas", "2", "--protocol", "destiny"], /give 3 to/],
   [["up", "--replicas", "-1"], /from 1 to/],
   [["up", "--protocol", "destny"], /Choose one of destiny/],
   [["up", "extra"], /too many arguments/],
@@ -152,7 +162,7 @@ test.concurrent.each(WRONG_USAGES)(
 
 test("a command whose reader closes the output ends quietly, and completes its files", async () => {
   const one = join(folder, "one");
-  const command = new Command(["init", "--replicas", "3", "--dir", one]);
+  const command = new Command(["init", "--replicas", "3", "--protocol", "destiny", "--dir", one]);
   command.child.stdout?.destroy();
   expect(await command.end()).toMatchObject({ code: 0, stderr: "" });
   expect(existsSync(join(one, "replica-2/signer/signer.json"))).toBe(true);
@@ -160,7 +170,7 @@ test("a command whose reader closes the output ends quietly, and completes its f
   const temporary = mkdtempSync(join(folder, "tmp-"));
   const { TMPDIR: before } = process.env;
   process.env["TMPDIR"] = temporary;
-  const up = new Command(["up", "--replicas", "3"]);
+  const up = new Command(["up", "--replicas", "3", "--protocol", "destiny"]);
   if (before === undefined) delete process.env["TMPDIR"];
   else process.env["TMPDIR"] = before;
   up.child.stdout?.destroy();
@@ -174,7 +184,7 @@ test("up names a port that is taken, and cites no log in a deleted folder", { ta
   const port = Number.parseInt(process.env["DESTINY_PORT_RANGE"] ?? "", 10) + 10;
   const other = createServer().listen(port, "127.0.0.1");
   await once(other, "listening");
-  const up = await destiny("up", "--replicas", "3", "--http", String(port));
+  const up = await destiny("up", "--replicas", "3", "--protocol", "destiny", "--http", String(port));
   other.close();
   expect(up.code).toBe(2);
   expect(up.stderr).toMatch(

@@ -23,7 +23,7 @@ function shellWith(files: Readonly<Record<string, string>>): (line: string) => P
 test("git takes only public files of what the commands write, and an emptied folder can be used again", async () => {
   const shell = shellWith({ ".gitignore": "node_modules" });
   await shell(
-    "destiny init -n 3 --dir cluster; git init -q; cp -r cluster/replica-0 copied; destiny key new 'a [1]'",
+    "destiny init --dir cluster; git init -q; cp -r cluster/replica-0 copied; destiny key new 'a [1]'",
   );
   await shell("mkdir machine signer; cp cluster/.gitignore machine; cp cluster/.gitignore signer");
   await shell("destiny keys --founding --dir machine --host 127.0.0.1 --protocol dqpbft");
@@ -83,6 +83,6 @@ test("a JavaScript program can import TypeScript", async () => {
     "part.ts": `import { defineService } from "destiny";
       export default defineService({ name: "part" as string, initial: () => ({}), commands: { run() {} } });`,
   });
-  await shell("destiny init -n 3 --dir cluster --program main.mjs");
+  await shell("destiny init --dir cluster --program main.mjs");
   expect(JSON.parse(await shell("cat cluster/genesis.json")).service.name).toBe("part");
 });

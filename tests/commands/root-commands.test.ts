@@ -56,7 +56,7 @@ function ownersIn(folder: string): Set<string> {
 test.runIf(CAN_BECOME_USER)("root leaves in another user's folder only files of that user", async () => {
   const home = folderOf(USER);
   const replica = join(home, "cluster/replica-0");
-  await succeeds("init", "--replicas", "3", "--dir", join(home, "cluster"));
+  await succeeds("init", "--replicas", "3", "--protocol", "destiny", "--dir", join(home, "cluster"));
   await succeeds("key", "new", join(home, "own.key"));
   const start = new Command(["start", "--config", replica]);
   onTestFinished(() => void start.child.kill("SIGKILL"));

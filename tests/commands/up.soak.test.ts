@@ -60,7 +60,7 @@ async function ctrlC(command: Command): Promise<void> {
 
 test("up serves by every gateway and by the client, and the same folder again keeps what was written", async () => {
   const dir = join(folder, "cluster");
-  const { command, cluster } = await up("--replicas", "3", "--dir", dir);
+  const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny", "--dir", dir);
   expect(cluster.directory).toBe(dir);
   const [first, second, third] = cluster.replicas.map(({ http }) => http);
   expect((await fetch(`${first}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
@@ -112,7 +112,7 @@ test("up serves by every gateway and by the client, and the same folder again ke
 });
 
 test("up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end", async () => {
-  const { command, cluster } = await up("--replicas", "3");
+  const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny");
   process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
   await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
   const gateway = cluster.replicas[0]?.http;
@@ -130,7 +130,7 @@ test("up runs a service of one's own, and one Ctrl-C that comes twice, from the 
   const founders = join(folder, "founders.json");
   writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
   const service = ["--program", ledger("service.js"), "--with", founders];
-  const { command, cluster } = await up("--replicas", "3", "--dir", dir, ...service);
+  const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny", "--dir", dir, ...service);
   const run = promisify(execFile);
   const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
   expect(stdout).toContain("bob has 30");
@@ -140,7 +140,14 @@ test("up runs a service of one's own, and one Ctrl-C that comes twice, from the 
 });
 
 test("no replica outlives an up that is killed", async () => {
-  const { command, cluster } = await up("--replicas", "3", "--dir", join(folder, "cluster"));
+  const { command, cluster } = await up(
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    join(folder, "cluster"),
+  );
   expect(processesWith(cluster.directory).length).toBeGreaterThanOrEqual(3);
   command.child.kill("SIGKILL");
   await command.end();
@@ -150,7 +157,7 @@ test("no replica outlives an up that is killed", async () => {
 
 test("up reports a port in use in one line, and leaves nothing behind", async () => {
   const dir = join(folder, "cluster");
-  expect((await destiny("init", "--replicas", "3", "--dir", dir)).code).toBe(0);
+  expect((await destiny("init", "--replicas", "3", "--protocol", "destiny", "--dir", dir)).code).toBe(0);
   const port = readGenesis(join(dir, "genesis.json")).replicas[1]?.client.port;
   const other = createServer((socket) => socket.destroy());
   await new Promise<void>((resolve) => other.listen(port, "127.0.0.1", resolve));

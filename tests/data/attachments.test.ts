@@ -245,6 +245,8 @@ test("a restored cluster has the attachments at every replica, and erases them",
     PROGRAM,
     "--replicas",
     "3",
+    "--protocol",
+    "destiny",
     "--dir",
     directory,
   );

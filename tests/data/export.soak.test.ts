@@ -66,7 +66,7 @@ function contentOf(directory: string): string[] {
 }
 
 test("a store is exported under load with a replica down, and goes on in another size and protocol", async () => {
-  await done("init", "-n", "3", "--dir", at("store"));
+  await done("init", "-n", "3", "--protocol", "destiny", "--dir", at("store"));
   const old = await started(at("store"));
   await Promise.all(Array.from({ length: 200 }, (_, i) => old.db.put(`big/${i}`, "x".repeat(20_000))));
   await old.db.getEntry("twice");
@@ -142,7 +142,18 @@ test("an idle service is restored with its events, and a restored replica surviv
 
   const bytes = readFileSync(at("notes.export"));
   writeFileSync(at("cut.export"), bytes.subarray(0, -1));
-  const restore = ["init", "-n", "3", "--program", NOTES_FILE, "--dir", at("notes-new"), "--from"];
+  const restore = [
+    "init",
+    "-n",
+    "3",
+    "--protocol",
+    "destiny",
+    "--program",
+    NOTES_FILE,
+    "--dir",
+    at("notes-new"),
+    "--from",
+  ];
   expect(await destiny(...restore, at("cut.export"))).toMatchObject({
     code: 1,
     stderr: expect.stringContaining("cut"),
@@ -165,7 +176,7 @@ test("an idle service is restored with its events, and a restored replica surviv
 });
 
 test("an export after a change of epoch is verified with the first client.json", async () => {
-  await done("init", "-n", "3", "--dir", at("epochs"));
+  await done("init", "-n", "3", "--protocol", "destiny", "--dir", at("epochs"));
   cpSync(at("epochs", "client.json"), at("first.json"));
   const old = await started(at("epochs"));
   await old.db.put("before", "0");
@@ -197,6 +208,8 @@ test("an export after a change of epoch is verified with the first client.json",
     at("first.json"),
     "-n",
     "3",
+    "--protocol",
+    "destiny",
     "--dir",
     at("epochs-new"),
   );
@@ -205,7 +218,7 @@ test("an export after a change of epoch is verified with the first client.json",
 });
 
 test("the export of a killed survivor without a checkpoint has its executed commands, and leaves its folder unchanged", async () => {
-  await done("init", "-n", "3", "--dir", at("lost"));
+  await done("init", "-n", "3", "--protocol", "destiny", "--dir", at("lost"));
   const old = await started(at("lost"));
   for (let i = 0; i < 10; i += 1) await old.db.put(`key${i}`, `${i}`);
   const survivor = ["export", "--config", at("lost", "replica-1"), "--out", at("lost.export")];
@@ -228,6 +241,8 @@ test("the export of a killed survivor without a checkpoint has its executed comm
     origin,
     "-n",
     "3",
+    "--protocol",
+    "destiny",
     "--dir",
     at("found"),
   );

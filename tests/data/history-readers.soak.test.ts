@@ -42,7 +42,17 @@ test("an auditor that is no client reads a closed history and exports, until its
   const setting = { readers: "auditors", auditors: [id] };
   expect(JSON.parse(await run("status", "--json")).history).toEqual(setting);
   await run("export", "--key", key, "--client-key", key, "--out", backup);
-  const restored = await destiny("init", "--from", backup, "--replicas", "3", "--dir", pathOf("restored"));
+  const restored = await destiny(
+    "init",
+    "--from",
+    backup,
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    pathOf("restored"),
+  );
   expect(restored.stdout, restored.stderr).toContain("closed: only administrators and 1 auditor");
   expect(readGenesis(pathOf("restored/genesis.json")).history).toEqual(setting);
   await run("follow", "--once", "--key", key, "--out", pages);
@@ -59,7 +69,17 @@ test("an auditor that is no client reads a closed history and exports, until its
   copyFileSync(backup, pathOf("earlier.export"));
   await run("export", "--key", key, "--out", later, "--keep", "1");
   expect([later, backup, pathOf("earlier.export")].map(existsSync)).toEqual([true, true, false]);
-  await destiny("init", "--from", later, "--replicas", "3", "--dir", pathOf("elsewhere"));
+  await destiny(
+    "init",
+    "--from",
+    later,
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    pathOf("elsewhere"),
+  );
   expect(readGenesis(pathOf("elsewhere/genesis.json")).history).toEqual({ ...setting, auditors: [] });
 
   const follower = new Command(["follow", "--key", key, "--out", pages, "--dir", directory]);

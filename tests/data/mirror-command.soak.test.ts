@@ -44,7 +44,19 @@ async function run(...args: string[]): Promise<string> {
 }
 
 async function started(directory: string, ...flags: string[]): Promise<LocalCluster> {
-  await run("init", "--dir", directory, "--replicas", "3", "--program", program, "--pin-program", ...flags);
+  await run(
+    "init",
+    "--dir",
+    directory,
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--program",
+    program,
+    "--pin-program",
+    ...flags,
+  );
   const local = new LocalCluster(directory, { service: program });
   onTestFinished(() => local.stop());
   await local.start();

@@ -85,7 +85,17 @@ async function runProgram(path: string): Promise<void> {
   const alice = (await run(path, process.execPath, destiny, "key", "new", "alice.key")).trim();
   await run(path, process.execPath, destiny, "key", "new", "bob.key");
   writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
-  const options = ["--watch", "--replicas", "3", "--program", "ledger.ts", "--with", "balances.json"];
+  const options = [
+    "--watch",
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--program",
+    "ledger.ts",
+    "--with",
+    "balances.json",
+  ];
   await whileUp(path, options, async () => {
     const told = await timed("client.ts", () => run(path, process.execPath, ...TYPESCRIPT, "client.ts"));
     expect(told).toBe("alice has 70 left\n");

@@ -167,7 +167,7 @@ test("a founder whose program differs can neither accept the genesis nor start, 
 });
 
 test("init --pin-program needs a program, and keeps a replica from starting with another", async () => {
-  const init = ["init", "--replicas", "3", "--dir", at("pinned"), "--pin-program"];
+  const init = ["init", "--replicas", "3", "--protocol", "destiny", "--dir", at("pinned"), "--pin-program"];
   expect(await destiny(...init)).toMatchObject({
     code: 2,
     stderr: expect.stringContaining("needs a program"),
@@ -191,7 +191,18 @@ test("a pinned program in CommonJS starts although it holds a lock file", async 
     process.on("exit", () => fs.rmSync(__filename + ".lock"));
     module.exports = require("destiny").defineService({ name: "locking", initial: () => ({}), commands: { run() {} } });`,
   );
-  await destiny("init", "-n", "3", "--dir", at("locking"), "--program", at("locking.cjs"), "--pin-program");
+  await destiny(
+    "init",
+    "-n",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    at("locking"),
+    "--program",
+    at("locking.cjs"),
+    "--pin-program",
+  );
   const local = new LocalCluster(at("locking"));
   onTestFinished(() => local.stop());
   expect(local.genesis.programDigest).toBeDefined();

@@ -18,7 +18,18 @@ const VALUE_BYTES = 100_000;
 async function start(): Promise<{ dir: string; urls: string[] }> {
   const folder = mkdtempSync(join(tmpdir(), "destiny-links-"));
   const dir = join(folder, "cluster");
-  const up = new Command(["up", "--dir", dir, "--replicas", `${REPLICAS}`, "--wan", `${MBIT}mbit`, "--json"]);
+  const up = new Command([
+    "up",
+    "--dir",
+    dir,
+    "--replicas",
+    `${REPLICAS}`,
+    "--protocol",
+    "destiny",
+    "--wan",
+    `${MBIT}mbit`,
+    "--json",
+  ]);
   onTestFinished(async () => {
     await up.interrupt();
     rmSync(folder, { recursive: true, force: true });

@@ -64,6 +64,8 @@ test("no cluster is created for a service with an async command", () => {
     "init",
     "--replicas",
     "3",
+    "--protocol",
+    "destiny",
     "--dir",
     join(folder, "cluster"),
     "--program",

@@ -11,7 +11,18 @@ import { until } from "../support/until.ts";
 
 test("destiny up shows a service's output and errors once, and a restarted replica does not log them again", async () => {
   const directory = mkdtempSync(join(tmpdir(), "destiny-output-"));
-  const up = new Command(["up", "-n", "3", "--program", BUGGY_FILE, "--dir", directory, "--json"]);
+  const up = new Command([
+    "up",
+    "-n",
+    "3",
+    "--protocol",
+    "destiny",
+    "--program",
+    BUGGY_FILE,
+    "--dir",
+    directory,
+    "--json",
+  ]);
   onTestFinished(async () => {
     up.child.kill("SIGINT");
     await up.end();

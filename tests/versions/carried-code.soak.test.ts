@@ -207,7 +207,17 @@ test("changed code is refused in a history and in an export, also if its checksu
 });
 
 test("a restore names the export's code, and takes it once the operator has unpacked it", async () => {
-  const init = ["init", "--from", backup, "--replicas", "3", "--dir", at("restored")];
+  const init = [
+    "init",
+    "--from",
+    backup,
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    at("restored"),
+  ];
   expect((await destiny(...init)).stderr).toContain("--program code/registry-3.json");
   await succeeds("versions", backup, ...trusted, "--out", at("code"));
   expect(readFileSync(at("code/registry-1/constants.mjs"), "utf8")).toContain("FEE = 35");

@@ -25,7 +25,18 @@ test("after an edit of an index's constant, a replica refuses to start, and dest
   const file = join(root, "service.mjs");
   const directory = join(root, "cluster");
   const underUp = async (use: (gateways: string[]) => Promise<unknown>): Promise<void> => {
-    const up = new Command(["up", "-n", "3", "--program", file, "--dir", directory, "--json"]);
+    const up = new Command([
+      "up",
+      "-n",
+      "3",
+      "--protocol",
+      "destiny",
+      "--program",
+      file,
+      "--dir",
+      directory,
+      "--json",
+    ]);
     try {
       await until("the cluster serves", () => up.stdout.endsWith("}\n"), 150_000);
       const { replicas } = new LocalCluster(directory).genesis;

@@ -121,7 +121,17 @@ describe("upgrading", () => {
   let upgrade: Command;
 
   test("replicas that have only the second file run the first version, with its constant and its package", async () => {
-    await succeeds("init", "-n", "3", "--pin-program", "--program", fileOf(1), ...WHERE);
+    await succeeds(
+      "init",
+      "-n",
+      "3",
+      "--protocol",
+      "destiny",
+      "--pin-program",
+      "--program",
+      fileOf(1),
+      ...WHERE,
+    );
     cpSync(fileOf(2), INSTALLED);
     cluster = new LocalCluster(at("cluster"), { service: INSTALLED });
     await cluster.start();
@@ -222,7 +232,17 @@ describe("the code that a cluster carries", () => {
 
   test("a restore names the export's code, and takes it once the operator has unpacked it", async () => {
     await succeeds("export", "--out", BACKUP, ...WHERE);
-    const init = ["init", "--from", BACKUP, "--replicas", "3", "--dir", at("restored")];
+    const init = [
+      "init",
+      "--from",
+      BACKUP,
+      "--replicas",
+      "3",
+      "--protocol",
+      "destiny",
+      "--dir",
+      at("restored"),
+    ];
     expect((await destiny(...init)).stderr).toContain("--program code/shop-2.json");
     await succeeds("versions", BACKUP, "--out", at("code"), ...WHERE);
     expect(readFileSync(at("code/shop-1/fee.mjs"), "utf8")).toContain("fee ??= 1");

@@ -65,7 +65,19 @@ async function edit(name: string, text: string, expected: string = IN_FORCE): Pr
 
 async function start(...flags: string[]): Promise<void> {
   const program = join(folder, "service.ts");
-  up = new Command(["up", "-n", "3", "--program", program, "--dir", directory, "--json", ...flags]);
+  up = new Command([
+    "up",
+    "-n",
+    "3",
+    "--protocol",
+    "destiny",
+    "--program",
+    program,
+    "--dir",
+    directory,
+    "--json",
+    ...flags,
+  ]);
   await until("the start ends", () => up.stdout.endsWith("}\n") || up.child.exitCode !== null, 150_000);
   expect(up.child.exitCode, up.stderr).toBeNull();
   started = JSON.parse(up.stdout);

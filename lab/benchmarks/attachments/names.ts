@@ -18,7 +18,10 @@ const DISK = "size=1g,nr_inodes=65536,mode=700";
 
 /** Uploads names to replicas with small disks, and erases them. Fails unless all fit and none remains. */
 export async function measureNames({ count }: Options): Promise<object> {
-  const { directory } = await initCluster({ replicas: 3, directory: "names" }, () => undefined);
+  const { directory } = await initCluster(
+    { protocol: "destiny", replicas: 3, directory: "names" },
+    () => undefined,
+  );
   const cluster = new LocalCluster(directory, { service: PROGRAM });
   const disks = REPLICAS.map((id) => join(cluster.replicaDirectory(id), "data"));
   for (const disk of disks) {

@@ -68,8 +68,9 @@ async function runIn<T>(
   const { replicas, protocol, parameters, schemes, runtimeOptions, service } = plan;
   const { directory } = temporary;
   progress.stage(`making keys for ${replicas} replicas`);
+  // A load has many clients, each with a key of its own.
   await initCluster(
-    { directory, replicas, protocol, parameters, schemes, service: service?.id },
+    { directory, replicas, protocol, parameters, schemes, admission: "anyone", service: service?.id },
     note,
     signal,
   );

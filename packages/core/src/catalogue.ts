@@ -156,6 +156,9 @@ export const CATALOGUE: readonly Protocol[] = [
   },
 ];
 
+/** The protocol of a new cluster for which none is chosen. It trusts no signer, and so survives an intruder. */
+export const DEFAULT_PROTOCOL = "dqpbft";
+
 /** The users' protocols that this process knows, by name. Only `own/register.ts` adds to them. */
 export const OWN_PROTOCOLS: Map<string, Protocol> = new Map();
 
@@ -169,4 +172,9 @@ export function fewestReplicas(name: string, least: number): number {
   let n = least;
   while (findProtocol(name)?.faults(n, 0).f === 0) n += 1;
   return n;
+}
+
+/** The size of a new cluster for which none is chosen: 5 with trusted signers, and else the fewest of which one may fail. */
+export function defaultReplicas(name: string): number {
+  return fewestReplicas(name, findProtocol(name)?.faults(5).kind === "hybrid" ? 5 : 4);
 }

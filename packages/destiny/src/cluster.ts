@@ -1,14 +1,13 @@
-import { statSync } from "node:fs";
-import { join } from "node:path";
+import { accessSync, constants, statSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { DestinyError, toDestinyError } from "./errors.ts";
 import { fetchCluster, parseCluster } from "./parse-cluster.ts";
 
-/** Name of the file that describes a cluster, in the folder that `destiny init` or `destiny up` made. */
-const START = "npx destiny up --dir cluster --protocol dqpbft, with --program FILE for your own service";
-const FILE = "client.json";
+const START = "npx destiny up --dir cluster, with --program FILE for your own service";
 /** Such as localhost:7001, which other databases take. */
 const ADDRESS = /^[\w.-]+:\d+$/;
 
@@ -24,10 +23,31 @@ export type ClusterSource = string | URL | object;
 export async function describeCluster(
   source: ClusterSource = fromEnvironment(),
 ): Promise<ClusterDescription> {
-  if (typeof source !== "string" && !(source instanceof URL)) return parseCluster(source, "the object");
+  const place = placeOf(source);
+  if (typeof place === "string") return readDescription(place);
+  return place instanceof URL ? fetchCluster(place) : parseCluster(place, "the object");
+}
+
+/** The path of the `client.key` beside the source's `client.json`, if this process can read one there. */
+export function defaultKeyOf(source: ClusterSource = fromEnvironment()): string | undefined {
+  const place = placeOf(source);
+  if (typeof place !== "string") return undefined;
+  const path = join(dirname(place), CLUSTER_FILES.clientKey);
+  try {
+    accessSync(path, constants.R_OK);
+    return path;
+  } catch {
+    return undefined;
+  }
+}
+
+/** The path of a `client.json` on this machine, the URL of one elsewhere, or its content. */
+function placeOf(source: ClusterSource): ClusterSource {
+  if (typeof source !== "string" && !(source instanceof URL)) return source;
   const url = toUrl(source);
-  if (url === undefined) return readDescription(String(source));
-  return url.protocol === "file:" ? readDescription(fileURLToPath(url)) : fetchCluster(url);
+  if (url !== undefined && url.protocol !== "file:") return url;
+  const path = url === undefined ? String(source) : fileURLToPath(url);
+  return isFolder(path) ? join(path, CLUSTER_FILES.client) : path;
 }
 
 function fromEnvironment(): string {
@@ -51,7 +71,7 @@ function readDescription(path: string): ClusterDescription {
     ? "an address is not enough, since a client also needs the cluster's keys: name its client.json"
     : `name the client.json of a cluster, or start one here: ${START}`;
   try {
-    return readClusterFile(isFolder(path) ? join(path, FILE) : path, advice);
+    return readClusterFile(path, advice);
   } catch (error) {
     throw toDestinyError(error);
   }

@@ -4,7 +4,7 @@ import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
 import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 import { type KeyOpener, openKeyring } from "@destiny/client/sealed/key-opener";
-import { type ClusterSource, describeCluster } from "./cluster.ts";
+import { type ClusterSource, defaultKeyOf, describeCluster } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
@@ -16,7 +16,8 @@ export interface ConnectOptions extends CommonOptions {
   /**
    * The client's key: a file as `destiny init` writes it (`client.key`), the 32 bytes of an Ed25519 seed,
    * or a public key with a signing function.
-   * Processes may share a key. Without it, the client makes one of its own, for clusters that admit anyone.
+   * Processes may share a key. The default is the `client.key` beside `client.json`. If this process can read
+   * none there, or if it gives a `certificate`, the connection draws a new key.
    */
   readonly key?: string | URL | Uint8Array | SigningKey;
   /** The file with the organisation's sealing keys. The connection opens all that is sealed for them, for any role. */
@@ -26,8 +27,10 @@ export interface ConnectOptions extends CommonOptions {
 /** Connects to a cluster. Rejects with a `DestinyError` if it cannot be reached in time. */
 export async function connect(source?: ClusterSource, options: ConnectOptions = {}): Promise<Connection> {
   checkConnectOptions(options, { ...CONNECT_OPTIONS, sealingKey: true });
-  const { key, sealingKey, ...common } = options;
+  const { key: given, sealingKey, ...common } = options;
   const cluster = await describeCluster(source);
+  // A listed key cannot act for a user.
+  const key = given ?? (options.certificate === undefined ? defaultKeyOf(source) : undefined);
   return openConnection({ cluster, key: await readKey(key), opener: await readOpener(sealingKey) }, common);
 }
 

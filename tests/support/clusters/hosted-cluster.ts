@@ -23,7 +23,9 @@ export async function foundCluster(
   start: readonly string[] = [],
 ): Promise<object> {
   const where = ["--dir", "cluster", "--host-template", hosts.template, "--base-port", "7100"];
-  await hosts.admin.destiny("init", "--replicas", String(n), ...where, ...options).end();
+  await hosts.admin
+    .destiny("init", "--replicas", String(n), "--protocol", "destiny", ...where, ...options)
+    .end();
   const cluster = join(hosts.admin.folder, "cluster");
   await Promise.all(
     Array.from({ length: n }, (_, id) => {

@@ -27,6 +27,8 @@ export async function withInvoices(use: (cluster: InvoicesCluster) => Promise<vo
     "--json",
     "-n",
     "3",
+    "--protocol",
+    "destiny",
     "--program",
     INVOICES_FILE,
     "--clients",

@@ -12,6 +12,7 @@ import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { describeExit, LOG_FILE } from "@destiny/operator/local/replica-process";
 import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
+import { OPEN_CLUSTER, SMALL_CLUSTER } from "@destiny/testkit/node/cluster-files";
 import { until } from "../until.ts";
 
 const STATUS_MILLIS_MAX = 20_000;
@@ -27,7 +28,7 @@ export const OTHERS: readonly ReplicaId[] = Array.from({ length: LAST }, (_, id)
 function defaultCluster(): { protocol: string; replicas: number } {
   return process.env["DESTINY_TEST_PROTOCOL"] === "dqpbft"
     ? { protocol: "dqpbft", replicas: 4 }
-    : { protocol: "destiny", replicas: 3 };
+    : SMALL_CLUSTER;
 }
 
 /** What a test chooses of its cluster. Without `protocol` and `replicas`, it gets the default cluster. */
@@ -59,8 +60,8 @@ export class TestCluster {
   static async make(plan: TestPlan = {}): Promise<TestCluster> {
     const { checkpointPeriod = 16, program, module: service, runtimeOptions = [], ...rest } = plan;
     const base =
-      plan.protocol === undefined && plan.replicas === undefined ? defaultCluster() : { replicas: 3 };
-    const full = { ...base, ...rest, parameters: { checkpointPeriod, ...plan.parameters } };
+      plan.protocol === undefined && plan.replicas === undefined ? defaultCluster() : SMALL_CLUSTER;
+    const full = { ...base, ...OPEN_CLUSTER, ...rest, parameters: { checkpointPeriod, ...plan.parameters } };
     const temporary = new TemporaryCluster();
     const lost: string[] = [];
     const local = await temporary.found(full, {

@@ -33,7 +33,17 @@ export async function mendBugWhileWatched(installed: string): Promise<void> {
   const destiny = [process.execPath, join(installed, "node_modules/.bin/destiny")];
   const call = (...args: string[]) => run(folder, ...destiny, "call", ...args, "--dir", "cluster");
   writeFileSync(join(folder, "debts.ts"), SERVICE);
-  const flags = ["--watch", "--replicas", "3", "--dir", "cluster", "--program", "debts.ts"];
+  const flags = [
+    "--watch",
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+    "--dir",
+    "cluster",
+    "--program",
+    "debts.ts",
+  ];
   const up = new Program(folder, [...destiny, "up", ...flags]);
   onTestFinished(() => void up.child.kill("SIGKILL"));
   const printed = async (pattern: RegExp): Promise<string> => {

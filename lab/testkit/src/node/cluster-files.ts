@@ -5,14 +5,23 @@ import { type ClusterPlan, type InitialCluster, initCluster } from "@destiny/ope
 
 const made: string[] = [];
 
-/** For tests: a cluster of three in a temporary folder, which goes with the process. */
+/** The cheapest cluster, for a test that needs no particular one. */
+export const SMALL_CLUSTER = { protocol: "destiny", replicas: 3 } as const;
+
+/** For tests whose clients draw their own keys, and read the history with them. */
+export const OPEN_CLUSTER = { admission: "anyone", history: { readers: "clients" } } as const;
+
+/** For tests: a small and open cluster in a temporary folder, which goes with the process. */
 export function makeCluster(plan: Partial<ClusterPlan> = {}): Promise<InitialCluster> {
   const parent = mkdtempSync(join(tmpdir(), "destiny-cluster-"));
   if (made.length === 0) process.once("exit", removeAll);
   made.push(parent);
   const directory = join(parent, "cluster");
   const schemes = { commits: "multisig", replies: "threshold" } as const;
-  return initCluster({ replicas: 3, directory, basePort: 21_000, schemes, ...plan }, () => undefined);
+  return initCluster(
+    { ...SMALL_CLUSTER, ...OPEN_CLUSTER, directory, basePort: 21_000, schemes, ...plan },
+    () => undefined,
+  );
 }
 
 function removeAll(): void {

@@ -27,6 +27,7 @@ import { type Genesis, identityOf, preambleOf } from "@destiny/node/genesis/gene
 import type { ExportHeader } from "@destiny/node/host/export/format";
 import { exportChunks, type StoredTree } from "@destiny/node/host/export/tree-frames";
 import { type ClusterPlan, initCluster } from "@destiny/operator/init/init-cluster";
+import { OPEN_CLUSTER, SMALL_CLUSTER } from "./cluster-files.ts";
 
 /** A tree on a disk, with its digest. */
 export interface SealedTree extends StoredTree {
@@ -72,7 +73,7 @@ export class ExportBed {
   static async make(plan: Partial<ClusterPlan> = {}): Promise<ExportBed> {
     const folder = mkdtempSync(join(tmpdir(), "destiny-export-"));
     const made = await initCluster(
-      { replicas: 3, directory: join(folder, "cluster"), ...plan },
+      { ...SMALL_CLUSTER, ...OPEN_CLUSTER, directory: join(folder, "cluster"), ...plan },
       () => undefined,
     );
     return new ExportBed(folder, made.replicaDirectories);

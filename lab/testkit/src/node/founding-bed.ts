@@ -32,7 +32,7 @@ export class FoundingBed {
 
   async founder(plan: Partial<FounderPlan> = {}): Promise<string> {
     const directory = this.fresh();
-    await createFounder({ directory, host: `host-${this.#paths}.example.org`, ...plan });
+    await createFounder({ directory, host: `host-${this.#paths}.example.org`, protocol: "destiny", ...plan });
     return directory;
   }
 

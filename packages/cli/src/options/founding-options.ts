@@ -9,6 +9,7 @@ import { readClientsFile, readNamedClients } from "@destiny/operator/init/client
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { describeFirstProgram } from "@destiny/operator/local/describe-program";
 import { Option } from "commander";
+import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
 import { ISSUER_FORMS, readIssuers } from "../users/issuer-arguments.ts";
@@ -21,6 +22,7 @@ export interface FoundingOptions extends HistoryOptions {
   readonly with?: string;
   readonly clients?: string;
   readonly named?: true;
+  readonly anyone?: true;
   readonly issuer?: readonly string[];
 }
 
@@ -33,7 +35,14 @@ export function withOption(): Option {
 export function clientsOption(beside = "client.key and the gateways"): Option {
   return new Option(
     "--clients <file>",
-    `ids of the clients that may submit beside ${beside}, one on each line or as JSON (default: anyone)`,
+    `ids of the clients that may submit beside ${beside}, one on each line or as JSON`,
+  );
+}
+
+/** `--anyone`: the cluster has no list of clients. */
+export function anyoneOption(): Option {
+  return new Option("--anyone", "admit every key, so that whoever reaches the cluster can call").conflicts(
+    "clients",
   );
 }
 
@@ -55,14 +64,15 @@ export function issuersOption(): Option {
 
 /** Reads the file of `--clients`. */
 export function clientsPlan({
+  anyone,
   clients,
   named,
   program,
-}: FoundingOptions): Pick<ClusterPlan, "clientNames"> & { readonly admission?: string[] } {
+}: FoundingOptions): Pick<ClusterPlan, "admission" | "clientNames"> {
   if (clients === undefined) {
     if (named)
       throw new UsageError("--named takes names from a list of clients: give it with --clients FILE");
-    return {};
+    return anyone ? { admission: "anyone" } : {};
   }
   if (named) {
     const list = readNamedClients(clients, note);
@@ -121,6 +131,7 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
   const { program: _, ...listOptions } = options;
   const { admission: ids, clientNames = {} } = clientsPlan(listOptions);
   if (ids === undefined) return;
+  if (ids === "anyone") return checkOpen(genesis, directory);
   const listed = new Set(
     admission.type === "list" ? admission.clients : refuse("--clients", "for any client"),
   );
@@ -132,6 +143,13 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
       `the cluster in ${directory} does not have the names of ${options.clients}: leave --named out, and change the names with destiny clients add --named`,
     );
   }
+}
+
+function checkOpen({ admission }: Genesis, directory: string): void {
+  if (admission.type === "anyone") return;
+  throw new UsageError(
+    `the cluster in ${directory} admits only listed keys: leave --anyone out, and open it with destiny clients add anyone --dir ${shellWord(directory)}`,
+  );
 }
 
 function checkSameIssuers({ admission }: Genesis, options: FoundingOptions, directory: string): void {

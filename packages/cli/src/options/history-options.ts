@@ -11,7 +11,7 @@ export interface HistoryOptions {
 }
 
 /** `--history`, or another flag that names the history's readers. */
-export function historyOption(flag = "--history", usual = "clients"): Option {
+export function historyOption(flag = "--history", usual = "auditors"): Option {
   return new Option(
     `${flag} <readers>`,
     `who can read all commands and their arguments, beside administrators: clients, or only auditors (default: ${usual})`,

@@ -1,8 +1,16 @@
 import { isAbsolute, relative, sep } from "node:path";
-import { CATALOGUE, fewestReplicas, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import {
+  CATALOGUE,
+  DEFAULT_PROTOCOL,
+  defaultReplicas,
+  fewestReplicas,
+  findProtocol,
+  type Protocol,
+} from "@destiny/core/catalogue";
 import { COMPOSITIONS, type Composition } from "@destiny/core/own/definition";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
+import { replicasOption } from "./options.ts";
 
 type Use = "simulation" | "cluster";
 
@@ -18,6 +26,17 @@ export function protocolOrFileOption(named: readonly Protocol[] = CATALOGUE): Op
     if (isProtocolFile(text) || named.some(({ name }) => name === text)) return text;
     throw new InvalidArgumentError(`Choose ${choices}.`);
   });
+}
+
+/** `--protocol` of a new cluster. The default is only shown, because an existing cluster or an export has its own. */
+export function clusterProtocolOption(): Option {
+  return protocolOrFileOption().default(undefined, DEFAULT_PROTOCOL);
+}
+
+/** `--replicas` of a new cluster. The default is only shown, because it depends on the protocol. */
+export function clusterSizeOption(): Option {
+  const usual = `${defaultReplicas(DEFAULT_PROTOCOL)}, or ${defaultReplicas("destiny")} with trusted signers`;
+  return replicasOption().default(undefined, usual);
 }
 
 /**

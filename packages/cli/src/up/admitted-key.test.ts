@@ -11,7 +11,10 @@ import { admittedKey } from "./admitted-key.ts";
 test("up submits with client.key, and with a gateway's key if the cluster does not list client.key", async () => {
   const directory = mkdtempSync(join(tmpdir(), "admitted-key-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const { genesis } = await initCluster({ directory, replicas: 3, admission: [] }, () => undefined);
+  const { genesis } = await initCluster(
+    { directory, protocol: "destiny", replicas: 3, admission: [] },
+    () => undefined,
+  );
   const path = join(directory, "client.key");
   const used = (): string => publicKeyOf(admittedKey(new LocalCluster(directory)).seed ?? new Uint8Array(32));
   expect(used()).toBe(readClientId(path));

@@ -1,8 +1,6 @@
-import { randomUUID } from "node:crypto";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
 import { resultOf } from "@destiny/client/calls/operation-result";
-import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { type OpenProofVerifier, openProofVerifier } from "@destiny/client/proof-verifier";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
@@ -10,8 +8,9 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/interface/
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import type { GatewayTimes } from "@destiny/node/live/live-report";
 import { wallClock } from "@destiny/node/live/wall-clock";
-import { clientSeeds } from "../client/client-seeds.ts";
+import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { note } from "../output/print.ts";
+import { admittedKey } from "./admitted-key.ts";
 
 /**
  * For how many commands the times are kept. That is some seconds of traffic, enough for every batch in the
@@ -35,7 +34,7 @@ export interface OrderPosition {
  * replica.
  */
 export class PageClients {
-  #cluster: ClusterDescription;
+  readonly #cluster: LocalCluster;
   /** The epoch whose proofs the shared verifier checks. */
   readonly #firstEpoch: number | undefined;
   readonly #verifier: OpenProofVerifier;
@@ -46,17 +45,17 @@ export class PageClients {
   #turn = 0;
   #isClosed = false;
 
-  private constructor(cluster: ClusterDescription, verifier: OpenProofVerifier) {
+  private constructor(cluster: LocalCluster, verifier: OpenProofVerifier) {
     this.#cluster = cluster;
-    this.#firstEpoch = cluster.epoch;
+    this.#firstEpoch = cluster.description.epoch;
     this.#verifier = verifier;
   }
 
   /** Opens one client for each replica. Rejects if no replica answers. */
-  static async open(cluster: ClusterDescription): Promise<PageClients> {
-    const clients = new PageClients(cluster, await openProofVerifier(cluster, note));
+  static async open(cluster: LocalCluster): Promise<PageClients> {
+    const clients = new PageClients(cluster, await openProofVerifier(cluster.description, note));
     try {
-      await Promise.all(cluster.replicas.map((_, replica) => clients.renew(replica)));
+      await Promise.all(cluster.description.replicas.map(({ id }) => clients.renew(id)));
       return clients;
     } catch (error) {
       await clients.close();
@@ -73,10 +72,10 @@ export class PageClients {
    * coordinator.
    */
   async renew(replica: ReplicaId): Promise<void> {
-    const seed = clientSeeds(randomUUID(), this.#cluster.replicas.length, this.#cluster.faults.n)[replica];
-    if (seed === undefined) return;
-    const proofs = this.#cluster.epoch === this.#firstEpoch ? this.#verifier.proofs : null;
-    const options = { cluster: this.#cluster, seed, coordinator: "assigned" } as const;
+    const cluster = this.#cluster.description;
+    if (replica >= cluster.replicas.length) return;
+    const proofs = cluster.epoch === this.#firstEpoch ? this.#verifier.proofs : null;
+    const options = { cluster, ...admittedKey(this.#cluster), coordinator: replica };
     const client = await openClient(proofs === null ? options : { ...options, proofs });
     const former = this.#clients[replica];
     if (this.#isClosed) return client.close();
@@ -89,10 +88,10 @@ export class PageClients {
    * Opens clients for the members of a later epoch. Existing clients follow the epoch, but do not move to new
    * members.
    */
-  async follow(cluster: ClusterDescription): Promise<void> {
-    this.#cluster = cluster;
-    for (const { id } of cluster.replicas) await this.renew(id);
-    this.#replaced.push(...this.#clients.splice(cluster.replicas.length));
+  async follow(): Promise<void> {
+    const { replicas } = this.#cluster.description;
+    for (const { id } of replicas) await this.renew(id);
+    this.#replaced.push(...this.#clients.splice(replicas.length));
   }
 
   /** Sets a key, using the clients in turn. Rejects like {@link Client.submit}. */

@@ -92,9 +92,8 @@ export class PageServer {
 
   /** Called when the cluster has entered a later epoch. */
   onEpoch(): void {
-    const { genesis, description } = this.#cluster;
-    this.#gateways = new Gateways(genesis);
-    void this.#clients?.then((clients) => clients.follow(description)).catch(() => undefined);
+    this.#gateways = new Gateways(this.#cluster.genesis);
+    void this.#clients?.then((clients) => clients.follow()).catch(() => undefined);
   }
 
   async close(): Promise<void> {
@@ -263,14 +262,7 @@ export class PageServer {
 
   /** Returns the page's clients, and opens them on first use. */
   async #connect(): Promise<PageClients> {
-    if (this.#cluster.genesis.admission.type === "list") {
-      throw new HttpError(
-        403,
-        "not-admitted",
-        "This cluster lists its clients, and the page's own clients are not among them.",
-      );
-    }
-    this.#clients ??= PageClients.open(this.#cluster.description);
+    this.#clients ??= PageClients.open(this.#cluster);
     try {
       return await this.#clients;
     } catch (error) {

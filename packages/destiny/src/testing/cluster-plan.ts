@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { CATALOGUE, fewestReplicas, findProtocol } from "@destiny/core/catalogue";
+import { CATALOGUE, DEFAULT_PROTOCOL, fewestReplicas, findProtocol } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
@@ -18,6 +18,7 @@ const NAMES: OptionNames<ClusterOptions> = {
   protocol: true,
   replicas: true,
   clients: true,
+  anyone: true,
   names: true,
 };
 
@@ -29,20 +30,25 @@ export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan,
   if (typeof options === "function" || typeof options === "string" || options instanceof URL)
     throw badArgument('startCluster takes options, such as { program: "ledger.ts" }');
   checkOptionNames(options, NAMES, badArgument);
-  const protocol = await protocolOf(options.protocol ?? "destiny");
-  const { replicas = fewestReplicas(protocol, 3), clients } = options;
+  const protocol = await protocolOf(options.protocol ?? DEFAULT_PROTOCOL);
+  const { replicas = fewestReplicas(protocol, 3) } = options;
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > REPLICAS_MAX)
     throw badArgument(`the option replicas must be a whole number from 1 to ${REPLICAS_MAX}`);
+  return { protocol, replicas, ...clientsOf(options), ...(await serviceOf(options)) };
+}
+
+function clientsOf({
+  clients,
+  anyone,
+  names,
+}: ClusterOptions): Pick<ClusterPlan, "admission" | "clientNames"> {
   if (clients !== undefined && !Array.isArray(clients))
     throw badArgument('the option clients must be a list of names, such as ["alice"]');
-  const admission = clients && [...new Set(clients)].map(testId);
-  return {
-    protocol,
-    replicas,
-    admission,
-    clientNames: testNames(options.names),
-    ...(await serviceOf(options)),
-  };
+  if (anyone !== undefined && typeof anyone !== "boolean")
+    throw badArgument("the option anyone must be true or false");
+  if (anyone && clients !== undefined) throw badArgument("give only one of the options anyone and clients");
+  const clientNames = testNames(names);
+  return { clientNames, admission: anyone ? "anyone" : (clients?.map(testId) ?? Object.keys(clientNames)) };
 }
 
 async function serviceOf(

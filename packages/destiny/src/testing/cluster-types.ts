@@ -7,15 +7,17 @@ export interface ClusterOptions {
   readonly program?: string | URL | undefined;
   /** The founding data, as the file of `destiny init --with` would hold it. */
   readonly with?: unknown;
-  /** The name of a protocol, or the file of your own: `destiny`. */
+  /** The name of a protocol, or the file of your own. The default is `dqpbft`. */
   readonly protocol?: string | URL | undefined;
   /** The number of replicas. If absent, the fewest of which one may fail. */
   readonly replicas?: number | undefined;
   /**
    * The names of the clients that the cluster admits beside `db` and the gateways. If absent, it admits
-   * anyone.
+   * those of `names`, and `client(name)` admits each further one.
    */
   readonly clients?: readonly string[] | undefined;
+  /** Whether the cluster admits every key, as with `destiny init --anyone`. */
+  readonly anyone?: boolean | undefined;
   /**
    * For each `context.callerName`, the clients that have it, such as `{ acme: ["alice", "bob"] }`. Other
    * clients have no name.
@@ -34,14 +36,17 @@ export interface TestCluster {
   readonly directory: string;
   /** The URL of each replica's HTTP gateway. */
   readonly gateways: readonly string[];
-  /** The connection of the client with this name, whose id is `testId(name)`. Each name connects once. */
+  /**
+   * The connection of the client with this name, whose id is `testId(name)`. Each name connects once. Without
+   * the option `clients`, a new name is admitted first, for which the cluster must serve.
+   */
   client(name: string): Promise<Connection>;
   /**
    * A new connection of a signed-in user, with a key of its own, as on a further device. Its id is
    * `testUserId(name, options)`. The first user of an organisation adds an issuer, for which the cluster must serve.
    */
   user(name: string, options?: UserOptions): Promise<Connection>;
-  /** The path of a file with that client's key, for another process. */
+  /** The path of a file with that client's key, for another process. List the name in `clients`, or call `client(name)` first. */
   keyFile(name: string): string;
   /** Kills a replica's process. Replicas are numbered from 0. */
   kill(replica: number): Promise<void>;

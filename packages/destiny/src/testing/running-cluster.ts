@@ -10,6 +10,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { loadKeyring } from "@destiny/node/configuration/file-keyring";
 import { readClientKey, writeClientKey } from "@destiny/node/configuration/key-files";
 import { localSealingFile, localSealingKey } from "@destiny/node/configuration/sealing-file";
+import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { changeCluster } from "@destiny/operator/changes/change-cluster";
 import { surveyCluster } from "@destiny/operator/changes/survey";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
@@ -40,7 +41,7 @@ const CERTIFICATE_MILLIS = 86_400_000;
 export async function start(options: ClusterOptions): Promise<TestCluster> {
   const plan = await planOf(options).catch((error: unknown) => Promise.reject(toDestinyError(error)));
   for (let attempt = 1; ; attempt += 1) {
-    const cluster = new RunningCluster();
+    const cluster = new RunningCluster(options.clients === undefined);
     try {
       return await cluster.start(plan);
     } catch (error) {
@@ -65,10 +66,16 @@ class RunningCluster implements TestCluster {
   readonly #connections = new Map<string, Promise<Connection>>();
   /** Describes each replica that has ended by itself. */
   readonly #lost: string[] = [];
-  readonly #issuers = new TestIssuers(this.directory);
+  readonly #changes = new TestChanges(this.directory);
+  /** Whether `client` admits a name that the cluster does not list. */
+  readonly #admitsNames: boolean;
   readonly #stopping = new AbortController();
   #local: LocalCluster | undefined;
   #stopped: Promise<void> | undefined;
+
+  constructor(admitsNames: boolean) {
+    this.#admitsNames = admitsNames;
+  }
 
   async start(plan: Omit<ClusterPlan, "directory">): Promise<this> {
     const withKeys = { ...plan, drawsSealingKeys: true };
@@ -91,7 +98,11 @@ class RunningCluster implements TestCluster {
   }
 
   async client(name: string): Promise<Connection> {
-    const organisation = this.#running().genesis.admission.names?.[testId(name)];
+    const id = testId(name);
+    const { admission } = this.#running().genesis;
+    if (this.#admitsNames && !admissionTestOf(admission)(id))
+      await this.#changes.admit(id, this.#stopping.signal);
+    const organisation = admission.names?.[id];
     const opener = organisation === undefined ? undefined : this.#openerOf(organisation);
     return await (this.#connections.get(name) ?? this.#connect(name, testSeed(name), opener));
   }
@@ -99,9 +110,7 @@ class RunningCluster implements TestCluster {
   async user(name: string, options?: UserOptions): Promise<Connection> {
     this.#running();
     const { organisation, ...user } = testUser(name, options);
-    const issuer = await this.#issuers
-      .of(organisation, this.#stopping.signal)
-      .catch((error: unknown) => Promise.reject(toDestinyError(error)));
+    const issuer = await this.#changes.issuerOf(organisation, this.#stopping.signal);
     const seed = randomBytes(32);
     const id = publicKeyOf(seed);
     const certificate = await issuer.certify({ ...user, key: id, validMillis: CERTIFICATE_MILLIS });
@@ -171,23 +180,35 @@ class RunningCluster implements TestCluster {
   }
 }
 
-/** The issuers of a test's cluster. Each is added, with a sealing key, when it is first needed. */
-class TestIssuers {
+/** Adds a client, or an issuer with its sealing key, to a test's cluster when it is first needed. */
+class TestChanges {
   readonly #directory: string;
   readonly #issuers = new Map<string, Issuer>();
-  /** A cluster takes one change at a time. */
+  readonly #admitted = new Set<string>();
   #previous: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string) {
     this.#directory = directory;
   }
 
-  of(organisation: string, signal: AbortSignal): Promise<Issuer> {
-    const found = this.#previous.then(
-      () => this.#issuers.get(organisation) ?? this.#add(organisation, signal),
-    );
-    this.#previous = found.catch(() => undefined);
-    return found;
+  admit(id: string, signal: AbortSignal): Promise<void> {
+    return this.#inTurn(async () => {
+      if (this.#admitted.has(id)) return;
+      const change = { type: "add-clients", clients: [id] } as const;
+      await changeCluster(this.#directory, { type: "clients", change }, { signal });
+      this.#admitted.add(id);
+    });
+  }
+
+  issuerOf(organisation: string, signal: AbortSignal): Promise<Issuer> {
+    return this.#inTurn(async () => this.#issuers.get(organisation) ?? this.#add(organisation, signal));
+  }
+
+  /** A cluster takes one change at a time. */
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const done = this.#previous.then(change);
+    this.#previous = done.catch(() => undefined);
+    return done.catch((error: unknown) => Promise.reject(toDestinyError(error)));
   }
 
   async #add(organisation: string, signal: AbortSignal): Promise<Issuer> {

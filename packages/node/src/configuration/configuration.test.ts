@@ -146,7 +146,7 @@ test("a cluster is created in an empty folder without replacing that folder, whi
   const directory = join(mkdtempSync(join(tmpdir(), "destiny-volume-")), "data");
   mkdirSync(join(directory, "lost+found"), { recursive: true });
   const before = statSync(directory).ino;
-  const made = await initCluster({ replicas: 3, directory }, () => undefined);
+  const made = await initCluster({ protocol: "destiny", replicas: 3, directory }, () => undefined);
   expect(statSync(directory).ino).toBe(before);
   expect(readdirSync(directory).sort()).toEqual([
     ".gitignore",
@@ -157,7 +157,10 @@ test("a cluster is created in an empty folder without replacing that folder, whi
 });
 
 test("a cluster never goes where something is", async () => {
-  const again = initCluster({ replicas: 3, directory: cluster.directory }, () => undefined);
+  const again = initCluster(
+    { protocol: "destiny", replicas: 3, directory: cluster.directory },
+    () => undefined,
+  );
   await expect(again).rejects.toThrow(/is not empty, it has admin.key: choose a new folder/);
 });
 

@@ -32,7 +32,10 @@ function fresh(): string {
 }
 
 function init(plan: Partial<ClusterPlan> = {}): Promise<InitialCluster> {
-  return initCluster({ replicas: 3, directory: fresh(), basePort: 7_000, ...plan }, () => undefined);
+  return initCluster(
+    { protocol: "destiny", replicas: 3, directory: fresh(), basePort: 7_000, ...plan },
+    () => undefined,
+  );
 }
 
 function machineOf(

@@ -13,7 +13,12 @@ export function historyOf({ history }: Pick<Genesis, "history">): HistorySetting
   return history ?? { readers: "clients", auditors: [] };
 }
 
-/** The field `history` after a choice. The default is left out. */
+/** The field `history` of a new cluster, which is closed unless the choice opens it. */
+export function firstHistory(choice?: HistoryChoice): Genesis["history"] {
+  return chooseHistory(choice, { readers: "auditors", auditors: [] });
+}
+
+/** The field `history` after a choice. It is left out for an open history without auditors. */
 export function chooseHistory(choice: HistoryChoice = {}, before?: HistorySetting): Genesis["history"] {
   const kept = historyOf({ history: before });
   const { readers = kept.readers, auditors = kept.auditors } = choice;

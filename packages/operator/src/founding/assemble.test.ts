@@ -30,7 +30,10 @@ test("the same cards and options give the same two files, and no key", async () 
 
 test("the genesis has the cards in their order, the parameters of init, and n - f of the administrators", async () => {
   const genesis = await bed.assemble(cards);
-  const dealt = await initCluster({ replicas: 3, directory: bed.fresh(), basePort: 7_000 }, () => undefined);
+  const dealt = await initCluster(
+    { protocol: "destiny", replicas: 3, directory: bed.fresh(), basePort: 7_000 },
+    () => undefined,
+  );
   expect(genesis.parameters).toEqual(dealt.genesis.parameters);
   expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "destiny"))).toEqual(
     cards.map(cardOf).map(fingerprintOfCard),

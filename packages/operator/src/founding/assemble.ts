@@ -8,7 +8,7 @@ import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { withNames } from "@destiny/node/genesis/client-names";
 import { GENESIS_FORMAT, type Genesis, type GenesisClientPolicy } from "@destiny/node/genesis/genesis";
-import { auditorServersFor, chooseHistory } from "@destiny/node/genesis/history-readers";
+import { auditorServersFor, firstHistory } from "@destiny/node/genesis/history-readers";
 import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
@@ -89,7 +89,7 @@ export async function assembleCluster(
 }
 
 function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | undefined): Genesis {
-  const { name = "destiny", admission = "anyone", service, founding } = plan;
+  const { name = "destiny", admission = [], service, founding } = plan;
   const [{ protocol }] = founders;
   const parameters = plannedParameters(protocol, founders.length, plan);
   const faults = faultsOf(protocol, founders.length, parameters.slowReplicas);
@@ -111,7 +111,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     programDigest: plan.pinProgram && plan.program ? pinnedDigestOf(plan.program) : undefined,
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
-    history: chooseHistory(plan.history),
+    history: firstHistory(plan.history),
     sealingKeys: plan.sealingKeys,
     admission: withIssuers(withNames(keys, plan.clientNames), plan.issuers),
   };

@@ -1,4 +1,5 @@
 import { join, resolve } from "node:path";
+import { DEFAULT_PROTOCOL } from "@destiny/core/catalogue";
 import { CARD_FILE } from "@destiny/node/configuration/member-card";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { protocolOf } from "@destiny/node/genesis/check-genesis";
@@ -9,7 +10,7 @@ import type { FoundingScheme } from "./founding-cards.ts";
 
 /** The specification of one machine of a cluster that is yet to be founded. */
 export interface FounderPlan extends MachinePlace, MachineOwner {
-  /** `destiny` if absent. */
+  /** `DEFAULT_PROTOCOL` if absent. */
   readonly protocol?: string | undefined;
   /** The kind of all certificates. If absent, that of the external signer, or else lists. */
   readonly certificates?: FoundingScheme | undefined;
@@ -21,7 +22,7 @@ export interface FounderPlan extends MachinePlace, MachineOwner {
  */
 export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
   const { signer, administrator, organisation, certificates: kind = signer?.scheme ?? "list" } = plan;
-  const protocol = protocolOf(plan.protocol ?? "destiny");
+  const protocol = protocolOf(plan.protocol ?? DEFAULT_PROTOCOL);
   const directory = resolve(plan.directory);
   const card = await writeNewFolder(directory, FILES.settings, async (draft) =>
     drawCard(draft, {

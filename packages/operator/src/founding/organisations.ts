@@ -14,8 +14,7 @@ import type { ClusterTerms } from "../init/init-cluster.ts";
 import type { Founder } from "./founding-cards.ts";
 
 /**
- * Adds the clients, names, issuers and auditors of the cards to the terms. Unless the terms say otherwise, a
- * cluster of organisations admits only listed clients, and closes its history. A card's issuer takes the place
+ * Adds the clients, names, issuers and auditors of the cards to the terms. A card's issuer takes the place
  * of an export's, and must agree with the issuers that the operator has `given`. Throws
  * {@link ConfigurationError}.
  */
@@ -36,7 +35,7 @@ export function withOrganisations<Terms extends ClusterTerms>(
     issuers: { ...terms.issuers, ...issuersIn(founders, given) },
     sealingKeys: mergeSealingKeys(terms.sealingKeys, sealingKeysIn(organisations)),
     history: {
-      readers: history?.readers ?? "auditors",
+      readers: history?.readers,
       auditors: [...(history?.auditors ?? []), ...organisations.map(({ auditor }) => auditor)],
     },
   };

@@ -33,7 +33,7 @@ test("the genesis names the gateways and the default client by their keys, and t
     { clients: ["client.key"], write: [""] },
   ]);
   const { genesis, directory } = await initCluster(
-    { replicas: 3, directory: join(folder, "a"), access },
+    { protocol: "destiny", replicas: 3, directory: join(folder, "a"), access },
     () => undefined,
   );
   const [gateways = [], [own = ""] = []] = genesis.access?.map(({ clients }) => clients) ?? [];
@@ -51,7 +51,10 @@ test.each([
   [{ access: [{ clients: ["00".repeat(32)], read: [""], write: [] }] }, "no Ed25519 public key"],
 ])("a cluster with access rules and %j is refused", async (plan, text) => {
   const access = read([{ clients: ["anyone"], read: [""] }]);
-  const made = initCluster({ replicas: 3, directory: join(folder, "b"), access, ...plan }, () => undefined);
+  const made = initCluster(
+    { protocol: "destiny", replicas: 3, directory: join(folder, "b"), access, ...plan },
+    () => undefined,
+  );
   await expect(made).rejects.toThrow(text);
 });
 

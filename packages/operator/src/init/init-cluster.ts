@@ -2,6 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { clusterDescriptionToJson, SEALING_KEYS_MAX } from "@destiny/client/cluster-description";
+import { DEFAULT_PROTOCOL, defaultReplicas } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
@@ -37,7 +38,7 @@ import {
   instanceCountOf,
   preambleOf,
 } from "@destiny/node/genesis/genesis";
-import { chooseHistory, type HistoryChoice } from "@destiny/node/genesis/history-readers";
+import { firstHistory, type HistoryChoice } from "@destiny/node/genesis/history-readers";
 import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
 import { protocolFileOf } from "@destiny/node/genesis/own-protocol";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
@@ -56,9 +57,11 @@ export const LIST_REPLICAS_MAX = 9;
 
 /** The specification of a new cluster. Every optional field has a default. */
 export interface ClusterPlan {
-  readonly replicas: number;
+  /** If absent, as many as `defaultReplicas` gives for the protocol. */
+  readonly replicas?: number | undefined;
   /** The folder to create. An existing folder must be empty. */
   readonly directory: string;
+  /** `DEFAULT_PROTOCOL` if absent. */
   readonly protocol?: string | undefined;
   readonly name?: string | undefined;
   /** The id of the replicated service. If given, replicas refuse to start with any other service. */
@@ -94,11 +97,11 @@ export interface ClusterPlan {
   /** Whether the HTTP gateways only relay calls that clients have signed. */
   readonly relayOnly?: boolean | undefined;
   /**
-   * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; anyone if
-   * absent.
+   * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; no
+   * further key if absent.
    */
   readonly admission?: "anyone" | readonly string[] | undefined;
-  /** Who reads the history; the clients if absent. */
+  /** Who reads the history; only the administrators if absent. */
   readonly history?: HistoryChoice | undefined;
   /** The names under which the service knows keys. */
   readonly clientNames?: ClientNames | undefined;
@@ -196,7 +199,8 @@ async function dealKeysAndAddresses(
   plan: ClusterPlan,
   log: (line: string) => void,
 ): Promise<DealtKeysAndAddresses> {
-  const { replicas: n, protocol = "destiny", name = "destiny", admission = "anyone", schemes } = plan;
+  const { protocol = DEFAULT_PROTOCOL, name = "destiny", admission = [], schemes } = plan;
+  const { replicas: n = defaultReplicas(protocol) } = plan;
   const parameters = plannedParameters(protocol, n, plan);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
   const addresses = await planAddresses({
@@ -226,7 +230,7 @@ async function dealKeysAndAddresses(
   );
   const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
   const programDigest = plan.pinProgram && plan.program && pinnedDigestOf(plan.program);
-  const history = chooseHistory(plan.history);
+  const history = firstHistory(plan.history);
   const genesis = {
     ...cluster.genesis,
     admission: withIssuers(withNames(cluster.genesis.admission, plan.clientNames), plan.issuers),
@@ -259,6 +263,12 @@ export function plannedParameters(
   // New clusters prove their replies under every protocol.
   const parameters = newClusterParameters(n, { ...chosen, replies: chosen?.replies ?? "proven" });
   checkNewLevel(parameters);
+  if (protocol === DEFAULT_PROTOCOL && n < defaultReplicas(protocol)) {
+    throw new ConfigurationError(
+      `${protocol} needs ${defaultReplicas(protocol)} replicas, so that one may be taken over, and this cluster has ${n}: give it more, ` +
+        "or choose --protocol destiny, which runs on 3 and survives an intruder only with external signers",
+    );
+  }
   faultsOf(protocol, n, parameters.slowReplicas);
   checkParametersFit(parameters);
   const { versionLevels, level } = rulesOf(parameters);

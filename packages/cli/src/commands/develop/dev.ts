@@ -16,7 +16,7 @@ Examples:
   destiny dev --program service/tenders.ts --names acme globex
   npm run dev -- --port 3000        in a project of destiny create
 
-The cluster has four replicas of dqpbft, and clients cannot read its history. A page on this machine can sign in as a made-up user with any of the service's roles.
+A page on this machine can sign in as a made-up user with any of the service's roles.
 Saved edits apply, and the data stays. To begin anew, stop the command and delete its folder.`;
 
 interface DevOptions {
@@ -51,11 +51,10 @@ async function dev({ names, dir, port, ...given }: DevOptions): Promise<void> {
   const vite = await startVite(port, signal);
   try {
     const directory = resolve(folder.cluster);
-    const options = { ...given, dir: directory, protocol: "dqpbft", watch: true } as const;
+    const options = { ...given, dir: directory, watch: true } as const;
     const founding = {
       clients: folder.writeKeys(),
       named: true,
-      history: "auditors",
       relayOnly: true,
     } as const;
     const plan = folder.hasCluster ? options : { ...options, ...founding, issuer: folder.writeIssuers() };

@@ -7,7 +7,13 @@ import { Command, InvalidArgumentError, Option } from "commander";
 import { withProgress } from "../../export/describe-export.ts";
 import { factsOfGenesis, printGenesis, printWarnings } from "../../founding/describe-genesis.ts";
 import { exportChoiceOf } from "../../founding/export-choice.ts";
-import { clientsOption, issuersOption, namedOption, withOption } from "../../options/founding-options.ts";
+import {
+  anyoneOption,
+  clientsOption,
+  issuersOption,
+  namedOption,
+  withOption,
+} from "../../options/founding-options.ts";
 import { auditorOption, historyOption } from "../../options/history-options.ts";
 import {
   accessOption,
@@ -33,17 +39,16 @@ import { formatPairs, printJson, printLine } from "../../output/print.ts";
 const EXAMPLES = `
 Examples:
   destiny assemble a.card.json b.card.json c.card.json d.card.json --program service/tenders.ts --dir cluster
-  destiny assemble a.json b.json c.json --dir cluster
-  destiny assemble a.json b.json c.json --dir cluster --program ledger.js --with founders.json --clients clients.txt
-  destiny assemble a.json b.json c.json --dir cluster --from backup.destiny --cluster old/client.json
+  destiny assemble a.json b.json c.json d.json --dir cluster --clients clients.txt
+  destiny assemble a.json b.json c.json d.json --dir cluster --program ledger.js --with founders.json --clients clients.txt
+  destiny assemble a.json b.json c.json d.json --dir cluster --from backup.destiny --cluster old/client.json
 
 Each organisation makes its card with destiny keys --founding. The cards say who the replicas and administrators are, and which protocol
 they run. Anybody may assemble them: the command needs no secret and makes no key, and the same cards in the same order with the same
 options give the same files. Each organisation then checks the genesis with destiny accept, or assembles it too and compares the identity.
 With --from, equal files also need the same --restored-at.
 
-A card of destiny keys --organisation adds a named client, an issuer and an auditor. With such cards, only listed clients may call, and the history is
-closed unless --history says otherwise.`;
+A card of destiny keys --organisation adds a named client, an issuer and an auditor. With other cards, --clients lists the keys that may call.`;
 
 interface AssembleOptions extends TermsOptions {
   readonly dir: string;
@@ -79,10 +84,11 @@ export function assembleCommand(): Command {
     )
     .addOption(withOption())
     .addOption(clientsOption("the gateways"))
+    .addOption(anyoneOption())
     .addOption(namedOption())
     .addOption(issuersOption())
     .addOption(accessOption())
-    .addOption(historyOption("--history", "auditors with cards of keys --organisation, else clients"))
+    .addOption(historyOption())
     .addOption(auditorOption())
     .addOption(slowOption())
     .addOption(repliesOption())

@@ -14,7 +14,13 @@ import {
   statusOption,
   warnOfKeylessAccess,
 } from "../../options/exposure-options.ts";
-import { clientsOption, issuersOption, namedOption, withOption } from "../../options/founding-options.ts";
+import {
+  anyoneOption,
+  clientsOption,
+  issuersOption,
+  namedOption,
+  withOption,
+} from "../../options/founding-options.ts";
 import { auditorOption, historyOption } from "../../options/history-options.ts";
 import {
   accessOption,
@@ -23,12 +29,15 @@ import {
   jsonOption,
   portOption,
   programOption,
-  replicasOption,
   repliesOption,
   schemesOf,
   slowOption,
 } from "../../options/options.ts";
-import { protocolOrFileOption, takeProtocolFiles } from "../../options/protocol-options.ts";
+import {
+  clusterProtocolOption,
+  clusterSizeOption,
+  takeProtocolFiles,
+} from "../../options/protocol-options.ts";
 import { quotaOption, shareOption } from "../../options/quota-options.ts";
 import { originOption } from "../../options/replica-options.ts";
 import {
@@ -47,28 +56,28 @@ import { note, printJson, printLine } from "../../output/print.ts";
 
 const EXAMPLES = `
 Examples:
-  destiny init --replicas 5 --dir cluster
-  destiny init --replicas 5 --dir cluster --program ledger.js     replicates a service of your own
+  destiny init --dir cluster
+  destiny init --dir cluster --program ledger.js     replicates a service of your own
   destiny init --dir cluster --program ledger.js --with founders.json --clients clients.txt
-  destiny init --replicas 5 --dir cluster --host-template 'replica-{i}.example.org' --base-port 7100
+  destiny init --dir cluster --host-template 'replica-{i}.example.org' --base-port 7100
   destiny init --from backup.destiny --cluster old/client.json --dir cluster     begins with the state of an export
 
 The genesis names the service of --program and its version: no replica starts with another. Each replica's folder remembers
 where the program is; on a machine that has it elsewhere, name it once with destiny start --program.
 
 Copy each replica-N folder, and nothing else, to its machine, and run it there with destiny start. Clients need
-client.json; client.key is a key that the genesis admits. admin.key approves changes of members, keys and versions: keep
+client.json; client.key is a key that the cluster admits, and destiny clients add admits more. admin.key approves changes of members, keys and versions: keep
 it safe, and off the replicas' machines.
 
-The default protocol needs 2f + 1 replicas and, as init makes the cluster, survives no intruder. --protocol dqpbft needs
-3f + 1 replicas and survives intruders on f of them. destiny assemble founds a cluster in which nobody sees all keys.`;
+Of 3f + 1 replicas, f may be taken over. --protocol destiny needs only 2f + 1 and, as init makes the cluster, survives
+crashes but no intruder. destiny assemble founds a cluster in which nobody sees all keys.`;
 
 const DEALER =
   "This machine has seen the keys of all replicas, so whoever controls it can forge anything. Founding from cards avoids that: see destiny assemble --help.";
 
 interface InitOptions extends TermsOptions, ExposureOptions {
-  readonly replicas: number;
-  readonly protocol: string;
+  readonly replicas?: number;
+  readonly protocol?: string;
   readonly dir: string;
   readonly admins?: readonly string[];
   readonly threshold?: number;
@@ -81,8 +90,8 @@ interface InitOptions extends TermsOptions, ExposureOptions {
 export function initCommand(): Command {
   const command = new Command("init")
     .description("make a cluster: genesis, keys, certificates and one folder per replica")
-    .addOption(replicasOption().default(5))
-    .addOption(protocolOrFileOption().default("destiny"))
+    .addOption(clusterSizeOption())
+    .addOption(clusterProtocolOption())
     .addOption(slowOption())
     .addOption(repliesOption())
     .requiredOption("--dir <folder>", "where to write; must be new or empty")
@@ -96,6 +105,7 @@ export function initCommand(): Command {
     )
     .addOption(withOption())
     .addOption(clientsOption())
+    .addOption(anyoneOption())
     .addOption(namedOption())
     .addOption(issuersOption())
     .addOption(accessOption())
@@ -151,7 +161,8 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   warnOfKeylessAccess(options);
   if (hostTemplate !== undefined) warnOfIntruders(genesis);
   const survives = describeSurvival(genesis);
-  if (json) return printJson({ directory, replicas, protocol, replicaDirectories, ...more, survives });
+  const size = { replicas: genesis.replicas.length, protocol: genesis.protocol };
+  if (json) return printJson({ directory, ...size, replicaDirectories, ...more, survives });
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
   if (genesis.programDigest !== undefined)
     printLine(`\nReplicas start only with the program that has the digest ${genesis.programDigest}.`);

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
+import { DEFAULT_PROTOCOL } from "@destiny/core/catalogue";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { fingerprintOfCard, type MemberCard } from "@destiny/node/configuration/member-card";
@@ -48,7 +49,7 @@ Examples:
   destiny keys --dir db7 --host db7.example.org --cluster client.json     a new machine, for add or replace
   destiny keys --dir cluster/replica-2                                    the next keys of a member, for rotate
   destiny keys --dir replica --host a.example.org --founding --admin ID   a founder's machine, for assemble
-  destiny keys --dir replica --host a.example.org --founding --protocol dqpbft --organisation Acme
+  destiny keys --dir replica --host a.example.org --founding --organisation Acme
   destiny keys --dir replica --host e.example.org --cluster client.json --organisation Elm     for organisations admit
 
 Run it on the machine that will use the keys. The others get only the card, member.json: it is public, and the commands that take it
@@ -97,7 +98,7 @@ export function keysCommand(): Command {
         "make a founding card, for a new cluster that destiny assemble will make",
       ).conflicts(["cluster", "program"]),
     )
-    .addOption(protocolOption().default(undefined, "destiny; only with --founding"))
+    .addOption(protocolOption().default(undefined, `${DEFAULT_PROTOCOL}; only with --founding`))
     .addOption(
       new Option(
         "--certificates <kind>",

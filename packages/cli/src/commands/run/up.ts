@@ -1,7 +1,6 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { fewestReplicas, findProtocol } from "@destiny/core/catalogue";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -21,6 +20,7 @@ import { startAll } from "../../cluster/start-all.ts";
 import { describeGrants } from "../../founding/describe-genesis.ts";
 import { noRelayOnlyOption, relayOnlyOption, warnOfKeylessAccess } from "../../options/exposure-options.ts";
 import {
+  anyoneOption,
   checkFoundedAlike,
   clientsOption,
   type FoundingOptions,
@@ -36,11 +36,14 @@ import {
   jsonOption,
   portOption,
   programOption,
-  replicasOption,
   repliesOption,
   slowOption,
 } from "../../options/options.ts";
-import { protocolOrFileOption, takeProtocolFiles } from "../../options/protocol-options.ts";
+import {
+  clusterProtocolOption,
+  clusterSizeOption,
+  takeProtocolFiles,
+} from "../../options/protocol-options.ts";
 import { originOption } from "../../options/replica-options.ts";
 import { shellWord } from "../../output/command-name.ts";
 import { Failure, UsageError } from "../../output/failure.ts";
@@ -62,9 +65,9 @@ import { placementOf, wanOption } from "../../wan/wan-option.ts";
 
 const EXAMPLES = `
 Examples:
-  destiny up --protocol dqpbft              four organisations, of which one may be taken over
-  destiny up                                one organisation, whose replicas may crash
-  destiny up --replicas 3 --dir cluster     run it again to restart that cluster with its data
+  destiny up                                four replicas, of which one may be taken over
+  destiny up --protocol destiny             five replicas, which survive two crashes but no intruder
+  destiny up --dir cluster                  run it again to restart that cluster with its data
   destiny up --program ledger.js            a service of your own
   destiny up --program ledger.js --watch    each saved edit comes into force, and the data stays
   destiny up --protocol ./my-protocol.ts    a protocol of your own
@@ -75,12 +78,6 @@ Without --dir, the cluster lives in a temporary folder that is deleted when the 
 
 /** The offset of HTTP among a replica's consecutive ports: mesh, clients, HTTP. */
 const HTTP_PLACE = 2;
-const REPLICAS = 5;
-/**
- * The default size under the Byzantine fault model, where a fifth replica would tolerate no further fault.
- */
-const BYZANTINE_REPLICAS = 4;
-const PROTOCOL = "destiny";
 
 interface UpOptions extends FoundingOptions {
   readonly replicas?: number;
@@ -105,10 +102,8 @@ interface UpOptions extends FoundingOptions {
 export function upCommand(): Command {
   const command = new Command("up")
     .description("run a whole cluster on this machine until Ctrl-C")
-    .addOption(
-      withUsual(replicasOption(), `${REPLICAS}, or ${BYZANTINE_REPLICAS} without trusted subsystems`),
-    )
-    .addOption(withUsual(protocolOrFileOption(), PROTOCOL))
+    .addOption(clusterSizeOption())
+    .addOption(clusterProtocolOption())
     .addOption(withUsual(slowOption(), "0"))
     .addOption(repliesOption())
     .option("--dir <folder>", "the cluster's folder; a new cluster is made if the folder has none")
@@ -116,6 +111,7 @@ export function upCommand(): Command {
     .option("--watch", "bring each saved edit of the service into force, and keep the data")
     .addOption(withOption())
     .addOption(clientsOption())
+    .addOption(anyoneOption())
     .addOption(namedOption())
     .addOption(issuersOption())
     .addOption(accessOption())
@@ -190,10 +186,8 @@ export async function prepare(directory: string, options: UpOptions, signal: Abo
     await refuseOlderCluster(directory, options.program);
     return checkExisting(directory, options);
   }
-  const { protocol = PROTOCOL, slow = 0, http, program, origin: origins, relayOnly } = options;
+  const { replicas, protocol, slow = 0, http, program, origin: origins, relayOnly } = options;
   if (options.watch && program === undefined) throw noProgramError();
-  const usual = findProtocol(protocol)?.faults(REPLICAS).kind === "byzantine" ? BYZANTINE_REPLICAS : REPLICAS;
-  const { replicas = fewestReplicas(protocol, usual) } = options;
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
   const { service = KEY_VALUE, ...founded } = await foundingPlan(options);
   const parameters = { slowReplicas: slow, replies: options.replies };
