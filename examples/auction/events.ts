@@ -1,7 +1,7 @@
 import type { Connection } from "destiny";
 import { auction } from "./service.ts";
 
-/** The auction's verified events, from the oldest that is kept or from after a cursor. */
+/** The auction's verified events, from the first, from after a cursor, or from the "oldest" that is kept. */
 export function eventsOf(db: Connection, after: string | null = null) {
   return db.events(auction, { after });
 }

@@ -5,6 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { EventLog } from "@destiny/core/replica/state/events/event-log";
 import { conversionFailed } from "@destiny/core/service/collections/errors";
+import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { MemoryNodes } from "@destiny/core/state-tree/node-store";
+import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ReplayedCall, ReplayedEpoch } from "@destiny/operator/history/replay-observer";
 import { Changes } from "@destiny/operator/mirror/changes";
 import { MirrorWriter } from "@destiny/operator/mirror/mirror-writer";
@@ -71,12 +75,20 @@ async function newDatabase(kind: string) {
 function databaseAt(place: string) {
   const target = targetOf(place);
   const { signal } = new AbortController();
-  const open = (cluster = "a") =>
-    MirrorWriter.open({ target, cluster, keepsHistory: true, waits: false, signal, log: () => undefined });
+  const open = (cluster = "a", more = {}) =>
+    MirrorWriter.open({
+      target,
+      cluster,
+      keepsHistory: true,
+      waits: false,
+      signal,
+      log: () => undefined,
+      ...more,
+    });
   return {
     open,
     async write(state: MirroredState, [after, slot] = [0, 1], ...calls: ReplayedCall[]) {
-      const writer = await open();
+      const writer = await open("a", { acceptsGaps: true });
       const changes = new Changes(after, true);
       for (const call of calls) changes.add(call, state);
       await writer.write({ slot, state, changes, events: new EventLog({}) }).finally(() => writer.close());
@@ -95,6 +107,27 @@ function databaseAt(place: string) {
 }
 
 describe.each(["SQLite", "PostgreSQL"])("%s", { timeout: 60_000 }, (kind) => {
+  test("skipped slots stop a mirror that would lack events or calls, unless it accepts gaps", async () => {
+    const { open, sql } = await newDatabase(kind);
+    const events = new EventLog({ eventsKept: 2 });
+    events.open(new StateTree(new HotNodes(digestOf, new MemoryNodes())));
+    const skipTo = async (slot: number, emitted: number, options = {}) => {
+      for (let count = 0; count < emitted; count += 1)
+        events.append({ type: "paid", key: new Uint8Array(), data: Buffer.from("1") });
+      const writer = await open("a", { keepsHistory: false, ...options });
+      const changes = new Changes(slot, writer.keepsHistory);
+      await writer.write({ slot, state: stateOf({}), changes, events }).finally(() => writer.close());
+    };
+    events.renumberAfter(100);
+    await skipTo(1, 2);
+    await skipTo(2, 2);
+    await expect(skipTo(3, 3)).rejects.toThrow(/events 105 to 105.*--accept-gaps/);
+    expect(await sql("select slot from destiny_mirror")).toEqual([["2"]]);
+    await skipTo(3, 0, { acceptsGaps: true });
+    expect(await sql("select count(*) from destiny_events")).toEqual([["6"]]);
+    await expect(skipTo(9, 0, { keepsHistory: true })).rejects.toThrow("the calls of the slots 4 to 9");
+  });
+
   test("schemas give typed columns, and what does not fit is kept in _rest", async () => {
     const { write, sql } = await newDatabase(kind);
     const schema = z.object({

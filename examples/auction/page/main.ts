@@ -67,7 +67,7 @@ async function showEvents(db: Connection, me: string): Promise<void> {
     for (const card of cards.values()) card.showPhase();
   }, 500);
 
-  for await (const event of eventsOf(db)) {
+  for await (const event of eventsOf(db, "oldest")) {
     find("#events").prepend(element("li", describe(event)));
     find("#events").children[EVENTS_SHOWN]?.remove();
     if (event.type === "opened") {

@@ -140,12 +140,22 @@ const READ_REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [ReadRefusal.Malformed, "the replicas cannot decode the request to read"],
 ]);
 
-/** The cluster has certified that it no longer keeps the next event of a stream. */
+/** The cluster has certified that it does not keep the next event of a stream. */
 export class CursorTooOldError extends Error {
   override readonly name = "CursorTooOldError";
 
-  constructor(after: number, expired: number) {
-    super(`the events ${after + 1} to ${expired} are no longer kept, or are from before a restore`);
+  /** The events after the number `after` have expired up to the number `last`. */
+  static expired(after: number, last: number): CursorTooOldError {
+    return new CursorTooOldError(
+      `the events ${after + 1} to ${last} are no longer kept, or are from before a restore`,
+    );
+  }
+
+  /** A watch from the beginning lacks the write of this key, whose `createRevision` is 1. */
+  static unrecorded(key: string): CursorTooOldError {
+    return new CursorTooOldError(
+      `the key ${JSON.stringify(key)} was written before the store began to keep its changes`,
+    );
   }
 }
 

@@ -30,7 +30,10 @@ export interface CommonOptions {
   readonly fastReads?: boolean;
   /** How long a call may take: 30,000. */
   readonly timeoutMillis?: number;
-  /** How long the cluster keeps each `idempotencyKey`: an hour, and at most seven days. */
+  /**
+   * How long the cluster keeps each `idempotencyKey`, up to seven days. Without it, a key lasts a day where there is
+   * room, and at least an hour.
+   */
   readonly idempotencyAgeMillis?: number;
   /** How long to try to reach the cluster at first: 10,000. */
   readonly connectTimeoutMillis?: number;

@@ -119,7 +119,7 @@ export type ErrorCode =
   | "QUOTA_EXCEEDED"
   /** The reason of a lock's signal: the lock was released or lost, or its lease was not renewed in time. */
   | "LOCK_LOST"
-  /** The events after the cursor are no longer kept. */
+  /** The next events of a stream or a watch are not kept. `after: "oldest"` accepts that gap. */
   | "CURSOR_TOO_OLD"
   /** The value is not the cursor of an event, or is a cursor of another cluster. */
   | "BAD_CURSOR"
@@ -319,7 +319,10 @@ const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] =
   [ClosedError, ["CLOSED", "", true]],
   [
     CursorTooOldError,
-    ["CURSOR_TOO_OLD", ". Read the present state, and continue from there or from the oldest event"],
+    [
+      "CURSOR_TOO_OLD",
+      '. Read the present state and continue from there, or accept the gap with after: "oldest"',
+    ],
   ],
   [SubscriptionLimitError, ["LIMIT_EXCEEDED", ""]],
   [SigningError, ["SIGNING_FAILED", ""]],

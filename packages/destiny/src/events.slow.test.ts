@@ -1,5 +1,6 @@
 import { EpochVerifiers } from "@destiny/client/epochs/epoch-proofs";
 import { EventStream } from "@destiny/client/events/event-stream";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import {
   ALL_EVENTS,
   decodeEventRequest,
@@ -111,7 +112,7 @@ test.each(Object.entries(LIES))("a replica that %s only delays a stream", async 
   let lies = 0;
   cluster.scripts[0] = (request) => {
     const { after } = decodeEventRequest(request.request);
-    if (after === null || after > 2) return cluster.honest(request);
+    if (typeof after !== "number" || after > 2) return cluster.honest(request);
     lies += 1;
     return lie(cluster, after);
   };
@@ -142,7 +143,7 @@ test("a replica that answers truly, but with one event at a time, is left", asyn
   cluster.emit(1_000);
   cluster.scripts[0] = (request) => {
     const { after } = decodeEventRequest(request.request);
-    return after === null ? cluster.honest(request) : truly(cluster, page(after, after + 1));
+    return typeof after !== "number" ? cluster.honest(request) : truly(cluster, page(after, after + 1));
   };
   const seen = follow(connectTo(cluster));
   await pass(11_000);
@@ -152,7 +153,7 @@ test("a replica that answers truly, but with one event at a time, is left", asyn
 test("a cursor resumes a stream, until its next event has expired", async () => {
   const cluster = new ScriptedEvents(8);
   cluster.emit(20);
-  const oldest = follow(connectTo(cluster), { after: null });
+  const oldest = follow(connectTo(cluster), { after: "oldest" });
   await pass(100);
   expect(oldest.numbers).toEqual(range(13, 20));
   expect(oldest.cursors.toSorted()).toEqual(oldest.cursors);
@@ -163,6 +164,46 @@ test("a cursor resumes a stream, until its next event has expired", async () => 
   await pass(100);
   for (const { end } of [oldest, resumed])
     expect(end).toMatchObject({ code: "CURSOR_TOO_OLD", message: expect.stringContaining("21 to 32") });
+});
+
+const GAP = { code: "CURSOR_TOO_OLD", message: expect.stringContaining('after: "oldest"') };
+const NEWEST = { featureLevel: NEWEST_FEATURE_LEVEL };
+
+test.each([
+  ["a gap", NEWEST, 20, 0],
+  ["a gap before a restore", NEWEST, 20, 500],
+  ["a restore that its level cannot tell from a gap", { featureLevel: OLDEST_FEATURE_LEVEL }, 5, 500],
+])("a reader from the beginning fails at %s", async (_name, level, count, restoredAfter) => {
+  const cluster = new ScriptedEvents(8);
+  Object.assign(cluster.description, level);
+  cluster.emit(count, "", ["nobody"]);
+  if (restoredAfter > 0) cluster.restore(restoredAfter);
+  const readers = [undefined, { after: null }].map((options) => follow(connectTo(cluster), options));
+  await pass(100);
+  for (const seen of readers) expect(seen).toMatchObject({ numbers: [], end: GAP });
+});
+
+test.each<Lie>([
+  (cluster) => ({
+    ...truly(cluster, { type: "origin", last: 900 }),
+    question: encodeEventQuestion({ type: "origin", last: 902 }),
+  }),
+  (cluster) => truly(cluster, { type: "facts", last: 902 }),
+  (cluster) => truly(cluster, page(902, 905)),
+])("after restores, a reader from the beginning gets all events despite the lie %#", async (lie) => {
+  const cluster = new ScriptedEvents(8);
+  Object.assign(cluster.description, NEWEST);
+  cluster.emit(5);
+  for (const last of [500, 900]) cluster.restore(last);
+  let lies = 0;
+  cluster.scripts[0] = (request) => {
+    if (decodeEventRequest(request.request).after !== "origin") return cluster.honest(request);
+    lies += 1;
+    return lie(cluster, 0);
+  };
+  const seen = follow(connectTo(cluster));
+  await pass(600);
+  expect({ ...seen, lies }).toMatchObject({ numbers: range(1, 5), end: undefined, lies: 1 });
 });
 
 test("a cursor from the future waits for its events", async () => {

@@ -14,8 +14,9 @@ import type { EventAccess, Transport } from "./transport.ts";
 export interface EventOptions {
   /**
    * The cursor of the last event that the caller has handled. If undefined or null, the stream begins with
-   * the oldest event that is kept. With `"now"` it begins after the newest event, and has the events of all
-   * later calls of this connection.
+   * the first event, and throws `CURSOR_TOO_OLD` if that is no longer kept. With `"oldest"` it begins with the
+   * oldest event that is kept. With `"now"` it begins after the newest event, and has the events of all later
+   * calls of this connection.
    */
   readonly after?: string | null | undefined;
   /** Ends the stream, without an error. */
@@ -82,6 +83,7 @@ export function eventStream<T>(
 
 function startOf(log: EventAccess, after: EventOptions["after"]): EventStreamOptions<unknown>["after"] {
   if (after === undefined || after === null) return undefined;
+  if (after === "oldest") return after;
   return after === "now" && log.newest !== undefined ? log.newest : numberOfCursor(log, after);
 }
 

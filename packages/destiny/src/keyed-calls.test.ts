@@ -1,4 +1,5 @@
 import { saltOf } from "@destiny/client/idempotency-key";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
@@ -25,7 +26,14 @@ function open(settings: Partial<KeyedSettings> = {}) {
   const reply = { client: "", timestamp: 0, seq: 0, entry: 0, proof: null };
   const { execute } = new KeyedCalls(
     async ({ bytes }) => ({ reply: { ...reply, outcomes: [run(bytes)] }, position: 0 }),
-    { salt: saltOf(seed), timeoutMillis: 30_000, ageMillis: undefined, isOrdered: true, ...settings },
+    {
+      salt: saltOf(seed),
+      timeoutMillis: 30_000,
+      ageMillis: undefined,
+      isOrdered: true,
+      epoch: () => ({ featureLevel: NEWEST_FEATURE_LEVEL }),
+      ...settings,
+    },
   );
   const pass = (millis: number): void => {
     for (const step of [1_000, 1_000, millis]) {
@@ -77,6 +85,18 @@ test("a repeat executes again only after the key's age", async () => {
   const { db, pass } = open({ ageMillis: 7_200_000 });
   await db.put("a", "1", once);
   pass(7_200_000);
+  expect(await db.put("a", "1", once)).toBe(false);
+  pass(60_000);
+  expect(await db.put("a", "1", once)).toBe(true);
+});
+
+test.each([
+  [NEWEST_FEATURE_LEVEL, 24],
+  [OLDEST_FEATURE_LEVEL, 1],
+])("without an age, a key of level %i lasts %i hours", async (featureLevel, hours) => {
+  const { db, pass } = open({ epoch: () => ({ featureLevel }) });
+  await db.put("a", "1", once);
+  pass(hours * 3_600_000);
   expect(await db.put("a", "1", once)).toBe(false);
   pass(60_000);
   expect(await db.put("a", "1", once)).toBe(true);

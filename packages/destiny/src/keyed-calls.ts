@@ -1,12 +1,13 @@
 import { DeadlineError, RemovedError } from "@destiny/client/client-errors";
 import {
   ATTEMPTS_MAX,
-  DEFAULT_AGE_MILLIS,
   digestOfKey,
   KEY_LENGTH_MAX,
+  keepingOf,
   parseIdempotencyKey,
 } from "@destiny/client/idempotency-key";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
+import type { Level } from "@destiny/core/kernel/rules";
 import {
   encodeKeyedCommand,
   LIBRARY_FINGERPRINT,
@@ -34,6 +35,8 @@ export interface KeyedSettings {
   readonly timeoutMillis: number;
   readonly ageMillis: number | undefined;
   readonly isOrdered: boolean;
+  /** The newest epoch that the connection knows. */
+  readonly epoch: () => Level;
 }
 
 /** Sends a connection's commands together with their idempotency keys (docs/adr/repeats.md). */
@@ -88,12 +91,10 @@ export class KeyedCalls {
   #encode(key: Uint8Array, body: Uint8Array, timeoutMillis: number): Uint8Array {
     const validMillis = timeoutMillis > 0 ? Math.min(timeoutMillis, VALID_MILLIS_MAX) : 0;
     const notAfter = Math.ceil(Math.max(Date.now(), this.#agreedOrigin + performance.now()) + validMillis);
-    // A repeat that is sent at the end of the age may be ordered until its deadline.
-    const keepSeconds = Math.ceil(((this.#settings.ageMillis ?? DEFAULT_AGE_MILLIS) + validMillis) / 1_000);
     return encodeKeyedCommand({
       key,
       former: [],
-      keepSeconds,
+      ...keepingOf(this.#settings.ageMillis, validMillis, this.#settings.epoch()),
       notAfter,
       fingerprint: LIBRARY_FINGERPRINT,
       body,

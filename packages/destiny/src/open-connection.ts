@@ -77,6 +77,7 @@ export async function openConnection(
       salt: key && saltFor(client, key),
       timeoutMillis,
       ageMillis: options.idempotencyAgeMillis,
+      epoch: () => client.cluster,
       isOrdered: options.ordered !== false,
     });
     const sealing = sealingAccessOf(client, {

@@ -12,7 +12,8 @@ import { queryOf } from "./http/target.ts";
 import { statedVersionsOf, VERSION_HEADER } from "./http/version-header.ts";
 
 /**
- * `GET /events`: the service's events as server-sent events, from the oldest, after a cursor, or from now on.
+ * `GET /events`: the service's events as server-sent events, from the first, from the oldest that is kept, after a
+ * cursor, or from now on.
  */
 export async function eventsRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   if (request.method !== "GET") throw methodNotAllowedError("GET");
@@ -29,7 +30,7 @@ export async function eventsRoute(request: IncomingMessage, context: RouteContex
     throw new HttpError(409, "other-version", message).withDetails({ versions, cursor });
   };
   return streams.answer(request, {
-    after: after === undefined ? undefined : cursorOf(events, after),
+    after: typeof after === "number" ? cursorOf(events, after) : undefined,
     read: (signal, onProgress) =>
       events.read({ after, signal, present, onProgress: (number) => onProgress(cursorOf(events, number)) }),
   });
@@ -38,9 +39,9 @@ export async function eventsRoute(request: IncomingMessage, context: RouteContex
 async function startingEventNumber(
   after: string | undefined,
   context: RouteContext,
-): Promise<number | undefined> {
+): Promise<number | "oldest" | undefined> {
   const { events } = context.backend;
-  if (after === undefined) return undefined;
+  if (after === undefined || after === "oldest") return after;
   return after === "now" ? events.newest(context.deadlineMillis) : numberOfCursor(events, after);
 }
 

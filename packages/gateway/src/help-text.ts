@@ -103,7 +103,7 @@ function serviceRoutesHelp({ functions }: ServiceFacts, otherRoutes: string): st
   const paths = functions.map(({ name }) => `/call/${encodeURIComponent(name)}`);
   const width = Math.max(0, ...paths.map(({ length }) => length));
   const calls = functions.map(({ kind }, index) => `  POST   ${paths[index]?.padEnd(width)}  a ${kind}\n`);
-  const events = "  GET    /events    server-sent events, from the oldest; ?after=CURSOR or ?after=now\n";
+  const events = "  GET    /events    server-sent events, from the first; ?after=CURSOR, now or oldest\n";
   const usage = `The body of a call is its argument as JSON, or empty. The answer is the result as JSON, or 422 with the
 service's own error. State the version of the service that you expect in the header Destiny-Version.
 ${receiptsHelp("/call/NAME")}`;

@@ -192,7 +192,7 @@ test("a replica's gateway also gives the document in OpenAPI 3.0", async () => {
   expect(await bed.ask("GET /openapi.json?openapi=2")).toMatchObject({ code: "bad-query" });
 });
 
-test("events come from the oldest, from now on, or after Last-Event-ID", async () => {
+test("events come from the first, from the oldest, from now on, or after Last-Event-ID", async () => {
   await open();
   await add(1);
   const all = await bed.send("GET /events");
@@ -206,6 +206,9 @@ test("events come from the oldest, from now on, or after Last-Event-ID", async (
   const resume = { "Last-Event-ID": String(first?.["cursor"]) };
   expect(await takeEvents(await bed.send("GET /events?after=now", undefined, resume), 1)).toEqual([second]);
   expect(await bed.ask("GET /events?after=7")).toMatchObject({ status: 400, code: "bad-cursor" });
+  bed.expired = 1;
+  expect(await bed.ask("GET /events")).toMatchObject({ status: 410, code: "cursor-too-old" });
+  expect(await takeEvents(await bed.send("GET /events?after=oldest"), 1)).toEqual([second]);
   bed.expired = 2;
   expect(await bed.ask("GET /events", undefined, resume)).toMatchObject({
     status: 410,

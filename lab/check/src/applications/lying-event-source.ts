@@ -47,7 +47,7 @@ export class LyingEventSource {
   open(read: ClientRead): void {
     const random = this.#random;
     const { filter, after } = decodeEventRequest(read.request);
-    const position = after ?? 0;
+    const position = typeof after === "number" ? after : 0;
     const otherFilter = { ...filter, key: encodeUtf8(oneOf(["k0", "t0", "t1"], random)) };
     const lies = [
       () => undefined,

@@ -126,6 +126,11 @@ export class ScriptedEvents {
     for (const waiting of this.waiting) this.#serve(waiting);
   }
 
+  /** Gives the stored events the numbers after `last`, as a restore does. */
+  restore(last: number): void {
+    this.#log.renumberAfter(last);
+  }
+
   /** A reader that asks replica 0 first. */
   reader(seed?: Uint8Array): CertifiedReader {
     const proofs = new ProofVerifier(this.#cluster.scheme, this.#cluster.preamble);

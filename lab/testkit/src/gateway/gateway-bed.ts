@@ -1,6 +1,7 @@
 import { EventEmitter, once } from "node:events";
 import { CursorTooOldError, ReadRefusedError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { ReadSource } from "@destiny/core/replica/base/read-source";
 import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
 import {
@@ -40,7 +41,7 @@ export interface BedOptions extends Partial<StreamOptions> {
   readonly token?: BearerToken;
   readonly isServiceCurrent?: () => Promise<boolean>;
   /** Needed for requests with idempotency keys. */
-  readonly idempotency?: IdempotencyOptions;
+  readonly idempotency?: Omit<IdempotencyOptions, "epoch">;
 }
 
 /** A gateway with all routes on a free port, in front of a service without replication. */
@@ -168,7 +169,9 @@ export class GatewayBed {
     return {
       ...parts,
       token,
-      idempotency: idempotency && new IdempotencyKeys(idempotency),
+      idempotency:
+        idempotency &&
+        new IdempotencyKeys({ epoch: () => ({ featureLevel: NEWEST_FEATURE_LEVEL }), ...idempotency }),
     } as ReplicaBackend;
   }
 
@@ -186,13 +189,13 @@ export class GatewayBed {
   }
 
   async *#read<T>({
-    after = this.expired,
+    after = 0,
     filter = ALL_EVENTS,
     signal,
     present,
   }: EventStreamOptions<T>): AsyncGenerator<T> {
-    for (let position = Number(after); signal?.aborted !== true;) {
-      if (position < this.expired) throw new CursorTooOldError(position, this.expired);
+    for (let position = after === "oldest" ? this.expired : Number(after); signal?.aborted !== true;) {
+      if (position < this.expired) throw CursorTooOldError.expired(position, this.expired);
       const event = this.#local.events[position];
       if (event === undefined) {
         await once(this.#executed, "executed", { signal }).catch(() => undefined);

@@ -49,15 +49,17 @@ export class StoreTransport {
     filter = ALL_EVENTS,
     signal,
     present,
+    selects = () => true,
   }: EventStreamOptions<T>): AsyncGenerator<T> {
-    for (let number = Number(after); !this.#isClosed && signal?.aborted !== true;) {
+    for (let number = after === "oldest" ? 0 : Number(after); !this.#isClosed && signal?.aborted !== true;) {
       const event = this.#store.events[number];
       if (event === undefined) {
         await new Promise((resolve) => setTimeout(resolve, POLL_MILLIS));
         continue;
       }
       number += 1;
-      if (passes(filter, event.key)) yield present({ ...event, number });
+      const numbered = { ...event, number };
+      if (passes(filter, event.key) && selects(numbered)) yield present(numbered);
     }
   }
 }

@@ -91,6 +91,7 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
 function messageOf({ code, message, cause, refusal, versions }: DestinyError): string {
   if (refusal !== undefined) return `${message} (refusal ${refusal.code}: ${JSON.stringify(refusal.data)})`;
   if (versions?.client === null) return `${message}: give --service-version`;
+  if (code === "CURSOR_TOO_OLD") return message.replace('after: "oldest"', "--after oldest");
   if (code !== "NOT_ADMITTED" || !(cause instanceof Error)) return message;
   return `${cause.message}. Give --key with a key that the cluster admits: see destiny clients list. A certified key needs its --certificate`;
 }

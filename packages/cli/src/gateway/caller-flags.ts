@@ -49,5 +49,9 @@ export async function readCaller(flags: CallerFlags, cluster: Digest): Promise<C
   const { GatewaySignIn } = await import("@destiny/node/process/gateway/gateway-sign-in");
   const signIn = new GatewaySignIn(path, cluster);
   const owner = ownerOf(signIn.own.seed, resolve(`${path}.idempotency`));
-  return { own: signIn.own, signIn, idempotency: { owner, ageMillis: flags.idempotencyAge * 1_000 } };
+  return {
+    own: signIn.own,
+    signIn,
+    idempotency: { owner, ageMillis: flags.idempotencyAge && flags.idempotencyAge * 1_000 },
+  };
 }

@@ -1,5 +1,5 @@
 import { dirname, resolve } from "node:path";
-import { AGE_MILLIS_MAX, DEFAULT_AGE_MILLIS } from "@destiny/client/idempotency-key";
+import { AGE_MILLIS_MAX } from "@destiny/client/idempotency-key";
 import { ownerOf } from "@destiny/gateway/idempotency/identities";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import type { HostPort } from "@destiny/node/genesis/genesis";
@@ -12,15 +12,16 @@ export interface IdempotencyFlags {
   readonly key: string;
   readonly listen: HostPort;
   readonly formerKey?: readonly string[];
-  readonly idempotencyAge: number;
+  readonly idempotencyAge?: number;
 }
 
 /** The options of `destiny gateway` for idempotency keys. */
 export function idempotencyOptions(): Option[] {
   return [
-    new Option("--idempotency-age <seconds>", "how long an idempotency key is kept")
-      .argParser(whole(1, AGE_MILLIS_MAX / 1_000))
-      .default(DEFAULT_AGE_MILLIS / 1_000),
+    new Option(
+      "--idempotency-age <seconds>",
+      "how long an idempotency key is kept (default: a day where there is room, and at least an hour)",
+    ).argParser(whole(1, AGE_MILLIS_MAX / 1_000)),
     new Option(
       "--former-key <file>",
       "a key that --key has replaced, so that requests made under that key do not execute again; may be repeated",
@@ -36,7 +37,7 @@ export function idempotencyOf(flags: IdempotencyFlags): StandaloneOptions["idemp
     owner: ownerAt(key),
     former: formerKey.map(ownerAt),
     identitiesFile: identitiesFileOf(flags),
-    ageMillis: idempotencyAge * 1_000,
+    ageMillis: idempotencyAge && idempotencyAge * 1_000,
   };
 }
 

@@ -30,7 +30,7 @@ export function numberOfCursor({ cluster }: { readonly cluster: Digest }, cursor
   }
   if (owner !== toHex(cluster.slice(0, CLUSTER_PREFIX_BYTES))) {
     throw new BadCursorError(
-      "the cursor belongs to another cluster: read without a cursor, from the oldest event",
+      "the cursor belongs to another cluster: read without a cursor, from the first event",
     );
   }
   return Number(digits);

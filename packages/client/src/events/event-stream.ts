@@ -1,4 +1,5 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import {
   ALL_EVENTS,
   FILTER_BYTES_MAX,
@@ -15,7 +16,7 @@ import type { ClusterDescription } from "../cluster-description.ts";
 import { type CertifiedReader, EpochEndedError } from "../reads/certified-reader.ts";
 import { PageReader } from "../reads/page-reader.ts";
 import { UserRefusedError } from "../users/user-errors.ts";
-import type { EventPage } from "./read-log.ts";
+import { type EventPage, readOrigin } from "./read-log.ts";
 import { type NamedFilter, SharedPages } from "./shared-pages.ts";
 import type { Waiter } from "./shared-work.ts";
 import type { EventStreamOptions } from "./stream-options.ts";
@@ -41,11 +42,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   #chosenIn: ClusterDescription | undefined;
   /** The number of the last event that the present page covers. */
   #position: number;
-  /**
-   * True until the first page of a stream without a start position. Such a stream begins at the oldest kept
-   * event.
-   */
-  #maySkipExpired: boolean;
+  /** Where the stream begins, until it has found that place. Undefined for a stream that begins after a number. */
+  #start: "first" | "oldest" | undefined;
   #events: readonly NumberedEvent[] = [];
   #nextEventIndex = 0;
   /**
@@ -63,8 +61,8 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
 
   /** Throws `RangeError` for a filter that is too long, and `BadCursorError`. */
   constructor(reader: CertifiedReader, options: EventStreamOptions<T>) {
-    const { after: start = 0, filter: { key, isPrefix } = ALL_EVENTS } = options;
-    const after = typeof start === "function" ? 0 : start;
+    const { after: start = "first", filter: { key, isPrefix } = ALL_EVENTS } = options;
+    const after = typeof start === "number" ? start : 0;
     if (!Number.isInteger(after) || after < 0 || after > COUNTER_MAX)
       throw new BadCursorError(`${after} is not the number of an event`);
     if (key.length > FILTER_BYTES_MAX)
@@ -79,7 +77,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     };
     this.#asked = this.#filter;
     this.#position = after;
-    this.#maySkipExpired = options.after === undefined;
+    this.#start = typeof start === "string" ? start : undefined;
     this.#located = typeof start === "function" ? this.#locate(start) : undefined;
     // `next` reports the error. A stream that nobody reads must not end the process.
     this.#located?.catch(() => undefined);
@@ -143,7 +141,7 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
   async #locate(find: (signal: AbortSignal) => Promise<number>): Promise<void> {
     const ended = new AbortController();
     this.#interrupt = () => ended.abort();
-    this.#begin();
+    if (this.#release === undefined) this.#begin();
     try {
       this.#position = await find(ended.signal);
     } catch (error) {
@@ -162,8 +160,15 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
       }
       this.#followCertificate();
       const page = this.#pages.find(this.#asked, this.#position) ?? (await this.#fetchPage(this.#pages));
-      if (page !== undefined && !this.#hasEnded) this.#usePage(page);
+      if (page !== undefined) await this.#usePage(page);
     }
+  }
+
+  /** A restore gives the events higher numbers, so the numbers before them are no gap. */
+  async #moveToOrigin(): Promise<void> {
+    this.#start = undefined;
+    if (rulesOf(this.#reader.cluster).eventOrigin)
+      await this.#locate((signal) => readOrigin(this.#reader, this.#filter, signal));
   }
 
   /** Makes the stream end with its signal and its reader. */
@@ -252,13 +257,15 @@ export class EventStream<T> implements AsyncIterableIterator<T> {
     });
   }
 
-  #usePage({ after, last, events, isRestricted }: EventPage): void {
+  async #usePage({ after, last, events, isRestricted }: EventPage): Promise<void> {
+    if (this.#hasEnded) return;
+    if (events === null && this.#start === "first") return this.#moveToOrigin();
     if (isRestricted) return this.#askAsReader();
     const position = this.#position;
-    if (events === null && !this.#maySkipExpired) throw new CursorTooOldError(position, last);
+    if (events === null && this.#start !== "oldest") throw CursorTooOldError.expired(position, last);
     this.#position = last;
     if (events === null) return;
-    this.#maySkipExpired = false;
+    this.#start = undefined;
     this.#events = after === position ? events : events.filter(({ number }) => number > position);
     if (this.#options.selects !== undefined) this.#events = this.#events.filter(this.#options.selects);
     this.#nextEventIndex = 0;

@@ -60,6 +60,15 @@ export function readNewestEvent(
   });
 }
 
+/** The certified number before that of the first event: 0, unless the cluster was restored. */
+export async function readOrigin(reader: Reader, filter: EventFilter, signal: AbortSignal): Promise<number> {
+  const read = await reader.read(ReadTopic.Events, encodeEventRequest({ filter, after: "origin" }), {
+    signal,
+    accepts: (question) => decodeEventQuestion(question).type === "origin",
+  });
+  return decodeEventQuestion(read.question).last;
+}
+
 function isFactsQuestion(question: Uint8Array): boolean {
   return decodeEventQuestion(question).type === "facts";
 }

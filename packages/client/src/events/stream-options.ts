@@ -7,10 +7,11 @@ import type { EventFilter } from "@destiny/core/service/interface/invocation";
  */
 export interface EventStreamOptions<T> {
   /**
-   * The number of the event after which the stream begins. If absent, the stream begins with the oldest event
-   * that is kept. A function finds the number: it is called at once, and its signal aborts with the stream.
+   * The number of the event after which the stream begins. If absent, the stream begins with the first event,
+   * and with "oldest" with the oldest event that is kept. A function finds the number: it is called at once, and
+   * its signal aborts with the stream.
    */
-  readonly after?: number | ((signal: AbortSignal) => Promise<number>) | undefined;
+  readonly after?: number | "oldest" | ((signal: AbortSignal) => Promise<number>) | undefined;
   /** Selects events by key or prefix. If absent, the stream has all events. */
   readonly filter?: EventFilter | undefined;
   /** Narrows the filter: the stream leaves out the events for which this function returns false. */

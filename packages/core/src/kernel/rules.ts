@@ -19,6 +19,10 @@ const FIRST_LEVEL = {
    * withholds both, because libraries before 0.5.0 could not decode them.
    */
   uniformReads: 10,
+  /** Readers may ask where a restore has moved the first event. Level 9 cannot decode that question. */
+  eventOrigin: 10,
+  /** A command may ask that its idempotency key stay for a day where there is room. Level 9 finds it malformed. */
+  spareKeys: 10,
   /** A version comes into force only if it passes `flawOfNewVersion`. This follows the level of the version. */
   checkedVersions: 10,
 } as const;

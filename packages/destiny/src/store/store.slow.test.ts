@@ -87,8 +87,19 @@ test("a watch after a read's revision misses nothing, resumes within a transacti
   const second = await db.watch({ prefix: "a/", after: first.value.cursor }).next();
   expect(second.value).toEqual({ type: "delete", key: "a/0", revision: 4, cursor: 4 });
   expect((await fromNow.next()).value).toMatchObject({ key: "a/1", value: "z", version: 2 });
-  expect((await db.watch({ after: 0 }).next()).value).toMatchObject({ cursor: 2 });
+  for (const after of [0, "oldest"] as const)
+    expect((await db.watch({ after }).next()).value).toMatchObject({ cursor: 2 });
   await expect(db.watch({ after: 99 }).next()).rejects.toMatchObject({ code: "BAD_CURSOR" });
+});
+
+test("a watch from the beginning fails if a watched key is older than the store's changes", async () => {
+  const { db } = open();
+  await db.put("old", "1");
+  await db.transaction({ success: [{ put: "new", value: "1" }] });
+  for (const which of [{}, { prefix: "o" }, { key: "old" }])
+    await expect(db.watch({ ...which, after: 0 }).next()).rejects.toMatchObject({ code: "CURSOR_TOO_OLD" });
+  for (const options of [{ prefix: "n", after: 0 }, { key: "new", after: 0 }, { after: "oldest" }] as const)
+    expect((await db.watch(options).next()).value).toMatchObject({ key: "new" });
 });
 
 test("a limit that is hit midway changes nothing", async () => {

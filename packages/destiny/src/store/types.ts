@@ -163,9 +163,9 @@ export interface WatchOptions extends ReadOptions {
   readonly prefix?: string | undefined;
   /**
    * The `revision` of a read, or the `cursor` of the last event that was handled. Without it, or with
-   * `"now"`, the watch begins at this call.
+   * `"now"`, the watch begins at this call. With `"oldest"` it begins with the oldest change that is kept.
    */
-  readonly after?: number | "now" | undefined;
+  readonly after?: number | "now" | "oldest" | undefined;
   /**
    * Called with a newer cursor when only other keys have changed. Store it like a change's cursor, so that
    * the stored cursor does not expire.

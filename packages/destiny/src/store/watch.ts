@@ -1,9 +1,10 @@
+import { CursorTooOldError } from "@destiny/client/client-errors";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { encodeKey } from "@destiny/core/key-value/requests";
-import { decodeChange } from "@destiny/core/key-value/results";
+import { decodeChange, EventType } from "@destiny/core/key-value/results";
 import type { NumberedEvent } from "@destiny/core/replica/state/events/event-questions";
 import { decodeUtf8, isUtf8 } from "@destiny/core/wire/utf8";
-import { DestinyError, hasCode } from "../errors.ts";
+import { DestinyError, hasCode, toDestinyError } from "../errors.ts";
 import { badArgument, callOptionsOf, checkNames } from "./arguments.ts";
 import { WATCH_NAMES } from "./option-names.ts";
 import { entryOf } from "./results.ts";
@@ -78,14 +79,35 @@ async function begin<V>(
       `the store is at revision ${revision}, so ${after} is no revision or cursor of this store`,
     );
   }
+  if (after === 0) await refuseUnrecorded(store, options ?? {});
   return open({
-    after: Math.max(START, typeof after === "number" ? after : revision),
+    after: after === "oldest" ? after : Math.max(START, typeof after === "number" ? after : revision),
     filter: { key: encodeKey(name), isPrefix: key === undefined },
     signal,
     onProgress,
-    selects: (event) => isUtf8(event.key),
+    selects: (event) => event.type !== EventType.Start && isUtf8(event.key),
     present: (event) => watchEventOf<V>(event, options),
   });
+}
+
+/** The store has no events for what was written before it kept revisions. */
+async function refuseUnrecorded(store: StoreCalls, options: WatchOptions): Promise<void> {
+  const { key, prefix } = options;
+  const refuse = (name: string): never => {
+    throw toDestinyError(CursorTooOldError.unrecorded(name));
+  };
+  if (key !== undefined) {
+    const compare = [{ key, createRevision: START }];
+    if ((await store.transaction({ compare }, callOptionsOf(options))).succeeded) refuse(key);
+    return;
+  }
+  for await (const { entries } of store.pages({
+    prefix,
+    keysOnly: true,
+    limit: 1_000,
+    ...callOptionsOf(options),
+  }))
+    for (const entry of entries) if (entry.createRevision === START) refuse(entry.key);
 }
 
 function checked(options: WatchOptions | undefined): WatchOptions {
@@ -94,9 +116,14 @@ function checked(options: WatchOptions | undefined): WatchOptions {
   if (onProgress !== undefined && typeof onProgress !== "function")
     throw badArgument("onProgress of watch is a function, which is called with a cursor");
   if (key !== undefined && prefix !== undefined) throw badArgument("watch takes a key or a prefix, not both");
-  if (after !== undefined && after !== "now" && !(Number.isInteger(after) && after >= 0)) {
+  if (
+    after !== undefined &&
+    after !== "now" &&
+    after !== "oldest" &&
+    !(Number.isInteger(after) && after >= 0)
+  ) {
     throw badArgument(
-      '"after" of watch is the revision of a read or the cursor of an event: a whole number from 0 on, or "now"',
+      '"after" of watch is the revision of a read or the cursor of an event: a whole number from 0 on, "now" or "oldest"',
     );
   }
   return options ?? {};

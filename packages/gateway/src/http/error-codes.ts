@@ -79,7 +79,7 @@ export type GatewayErrorCode =
   | "no-such-call"
   /** The lease has expired, was revoked, or was never granted. */
   | "no-such-lease"
-  /** The events after this cursor are no longer kept. Read the present state, and go on from there. */
+  /** The next events are not kept. Read the present state and go on from there, or accept the gap with `?after=oldest`. */
   | "cursor-too-old"
   /** The key or attachment is not as `If-Match` or `If-None-Match` requires. Nothing has changed. */
   | "condition-failed"

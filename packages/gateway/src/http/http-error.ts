@@ -118,7 +118,11 @@ function httpErrorOfRead(error: unknown): HttpError | undefined {
   if (error instanceof SubscriptionLimitError)
     return new HttpError(422, "limit-exceeded", toSentence(error.message));
   if (error instanceof CursorTooOldError)
-    return new HttpError(410, "cursor-too-old", toSentence(error.message));
+    return new HttpError(
+      410,
+      "cursor-too-old",
+      `${toSentence(error.message)} Read the present state and continue from there, or accept the gap with ?after=oldest and no Last-Event-ID.`,
+    );
   if (error instanceof RestrictedProofError) {
     const message = "A proof could show events that name their readers. Ask for the receipt of a query.";
     return new HttpError(403, "access-denied", message);

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
-import { DEFAULT_AGE_MILLIS, saltOfCaller } from "@destiny/client/idempotency-key";
+import { DEFAULT_AGE_MILLIS, keepingOf, saltOfCaller } from "@destiny/client/idempotency-key";
 import type { Digest } from "@destiny/core/kernel/ids";
+import type { Level } from "@destiny/core/kernel/rules";
 import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { type Answer, errorAnswer } from "../http/answer.ts";
 import { HttpError } from "../http/http-error.ts";
@@ -22,7 +23,9 @@ export interface IdempotencyOptions {
   readonly former?: readonly KeyOwner[] | undefined;
   /** Where the gateway notes its owners, so that it notices a change of its signing key. */
   readonly identitiesFile?: string | undefined;
-  readonly ageMillis?: number;
+  readonly ageMillis?: number | undefined;
+  /** The newest epoch that the gateway knows. */
+  readonly epoch: () => Level;
   readonly warn: (message: string) => void;
   readonly now?: () => number;
 }
@@ -32,30 +35,29 @@ export interface IdempotencyOptions {
  * (docs/adr/repeats.md).
  */
 export class IdempotencyKeys {
-  readonly #options: IdempotencyOptions & { readonly ageMillis: number; readonly now: () => number };
+  readonly #options: IdempotencyOptions & { readonly now: () => number };
   readonly #former: readonly KeyOwner[];
   readonly #receipts = new IssuedReceipts();
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: IdempotencyOptions) {
-    this.#options = { ageMillis: DEFAULT_AGE_MILLIS, now: Date.now, ...options };
+    this.#options = { now: Date.now, ...options };
     this.#former = this.#findFormerOwners();
   }
 
   /** Rejects with `ConfigurationError` if the journal of an owner has answers that callers may still repeat. */
   async checkJournals(): Promise<void> {
-    const { owner, ageMillis, now } = this.#options;
+    const { owner, ageMillis = DEFAULT_AGE_MILLIS, now } = this.#options;
     for (const { journal } of [owner, ...this.#former]) await refuseRecentJournal(journal, ageMillis, now());
   }
 
   /** Answers a request that has the header, within `deadlineMillis`. A user's keys hold at every gateway. */
   async answer(request: IncomingMessage, deadlineMillis: number, run: Run, user?: Digest): Promise<Answer> {
-    const { ageMillis, now } = this.#options;
+    const { ageMillis, epoch, now } = this.#options;
     const owner = user === undefined ? this.#options.owner : { salt: saltOfCaller(user) };
     const keyed = await readKeyedRequest(request);
-    // A repeat that is sent at the end of the age may be ordered until its deadline.
-    const keepMillis = ageMillis + deadlineMillis;
-    const options = { owner, former: this.#former, keepMillis, now, onFull: this.#onFull };
+    const keeping = keepingOf(ageMillis, deadlineMillis, epoch());
+    const options = { owner, former: this.#former, keeping, now, onFull: this.#onFull };
     const commands = new KeyedCommands(keyed, options);
     try {
       const fresh = await run(commands);

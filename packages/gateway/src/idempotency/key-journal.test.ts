@@ -41,6 +41,7 @@ test("a gateway also checks the journal of a key that it has replaced", async ()
     return new IdempotencyKeys({
       owner,
       identitiesFile,
+      epoch: () => undefined,
       warn: expect.unreachable,
       now: () => 2 * HOUR,
     }).checkJournals();

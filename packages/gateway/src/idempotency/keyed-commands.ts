@@ -1,7 +1,7 @@
 import { ATTEMPTS_MAX, digestOfKey } from "@destiny/client/idempotency-key";
 import { FORMER_RECEIPT } from "@destiny/core/replica/execution/keyed-runner";
+import type { Keeping } from "@destiny/core/replica/state/idempotency/key-groups";
 import { encodeKeyedCommand, KEY_DIGEST_BYTES } from "@destiny/core/replica/state/idempotency/keyed-command";
-import { KEY_LIMITS } from "@destiny/core/replica/state/retention/key-limits";
 import { type Outcome, OutcomeCode, sameBytes } from "@destiny/core/wire/clients/reply";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
@@ -16,7 +16,7 @@ interface KeyedOptions {
   readonly owner: Pick<KeyOwner, "salt">;
   readonly former: readonly KeyOwner[];
   /** How long the cluster keeps a key. */
-  readonly keepMillis: number;
+  readonly keeping: Keeping;
   readonly now: () => number;
   readonly onFull: (message: string) => void;
 }
@@ -72,12 +72,12 @@ export class KeyedCommands {
   }
 
   #encode(body: Uint8Array, notAfter: number, isForReceipt: boolean): Uint8Array {
-    const { owner, former, keepMillis } = this.#options;
+    const { owner, former, keeping } = this.#options;
     const keyOf = ({ salt }: typeof owner): Uint8Array => digestOfKey(salt, this.#request.key, this.#step);
     return encodeKeyedCommand({
       key: keyOf(owner),
       former: former.map((each) => ({ identity: toDigest(fromHex(each.identity)), key: keyOf(each) })),
-      keepSeconds: Math.min(Math.ceil(keepMillis / 1_000), KEY_LIMITS.keepSecondsMax),
+      ...keeping,
       notAfter,
       fingerprint: Buffer.from(this.#request.digest, "base64").subarray(0, KEY_DIGEST_BYTES),
       // A call for a receipt has a request of its own, so its reply names its slot.

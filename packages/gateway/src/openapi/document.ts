@@ -11,7 +11,7 @@ const IDEMPOTENCY_KEY = parameter(
   "header",
   "Idempotency-Key",
   { ...STRING_SCHEMA, minLength: 1, maxLength: 255 },
-  "A unique text, such as a UUID. A repeat with the same key does not execute a command again, and gets the first answer with the header Idempotent-Replayed.",
+  "A unique text, such as a UUID. A repeat with the same key does not execute a command again, and gets the first answer with the header Idempotent-Replayed. Unless the gateway sets another time, a key lasts a day where there is room, and at least an hour.",
 );
 const KEY_RESPONSES = {
   409: errorResponse(

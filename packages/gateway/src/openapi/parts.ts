@@ -87,7 +87,7 @@ export function streamOperation(
   const description = `Server-sent events. The id of each is its cursor, and its data is JSON of the schema ${schema}.`;
   const responses = {
     200: { description, content: { "text/event-stream": { schema: STRING_SCHEMA } } },
-    410: errorResponse("The events after this cursor are no longer kept."),
+    410: errorResponse("The next events are not kept. The parameter after=oldest accepts that gap."),
   };
   const resume = parameter(
     "header",

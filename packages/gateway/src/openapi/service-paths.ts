@@ -74,7 +74,7 @@ export function servicePaths(service: ServiceFacts): PathsAndSchemas {
     "query",
     "after",
     STRING_SCHEMA,
-    "A cursor, or now. Without it, from the oldest event that is kept.",
+    "A cursor, now, or oldest for the oldest event that is kept. Without it, from the first event.",
   );
   const stream = {
     get: streamOperation(

@@ -161,7 +161,12 @@ function watchPath(): Part {
   const parameters = [
     parameter("query", "key", STRING_SCHEMA, "Watch this key."),
     parameter("query", "prefix", STRING_SCHEMA, "Watch the keys that begin with this text."),
-    parameter("query", "after", COUNT_SCHEMA, "A revision or a cursor. Without it, from now on."),
+    parameter(
+      "query",
+      "after",
+      STRING_SCHEMA,
+      "A revision, a cursor, or oldest for the oldest change that is kept. Without it, from now on.",
+    ),
   ];
   return { get: streamOperation("watch", "Changes of keys, in order", "Change", parameters) };
 }

@@ -145,6 +145,15 @@ test("a watch gives the changes of a prefix, and resumes at Last-Event-ID", asyn
   expect(await bed.ask("GET /watch?after=99")).toMatchObject({ code: "bad-cursor" });
 });
 
+test("a watch from the beginning fails if a watched key is older than the store's changes", async () => {
+  await open(["old"]);
+  await bed.ask("POST /txn", '{"success":[{"put":"new","value":"1"}]}');
+  for (const query of ["after=0", "key=old&after=0"])
+    expect(await bed.ask(`GET /watch?${query}`)).toMatchObject({ status: 410, code: "cursor-too-old" });
+  for (const query of ["after=oldest", "prefix=n&after=0"])
+    expect(await takeEvents(await bed.send(`GET /watch?${query}`), 1)).toMatchObject([{ key: "new" }]);
+});
+
 test("a lease keeps its keys while it is renewed", async () => {
   await open();
   const id = await grant();

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import { CursorTooOldError } from "@destiny/client/client-errors";
 import { deletionOf, rangeOf } from "@destiny/client/store/parse-transaction";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodeKey, onlyReads } from "@destiny/core/key-value/requests";
@@ -136,20 +137,19 @@ async function watchRoute(request: IncomingMessage, context: RouteContext): Prom
   const { key, prefix, after: given } = queryOf(request, ["key", "prefix", "after"]);
   if (key !== undefined && prefix !== undefined) throw badQuery("Give either key or prefix.");
   const filter = { key: encodeKey(key ?? prefix ?? ""), isPrefix: key === undefined };
-  const cursor = lastEventIdOf(request) ?? given;
-  if (cursor !== undefined && !/^\d{1,15}$/.test(cursor)) {
-    throw new HttpError(400, "bad-cursor", "A watch begins after a revision or a cursor, which is a number.");
-  }
+  const start = watchStartOf(lastEventIdOf(request) ?? given);
 
   // A transaction that only compares serves three purposes: it returns the present revision, it makes the
   // store emit its changes, and it fails unless the gateway may read the watched keys.
   const compare = [{ key: key ?? prefix ?? "", target: "exists", operator: "=", operand: 1 }] as const;
   const { revision } = (await transact({ compare }, context)).result;
-  const after = cursor === undefined ? revision : Number(cursor);
-  if (after > revision) throw new HttpError(400, "bad-cursor", `The store's revision is only ${revision}.`);
+  const after = start ?? revision;
+  if (after !== "oldest" && after > revision)
+    throw new HttpError(400, "bad-cursor", `The store's revision is only ${revision}.`);
+  if (after === 0) await refuseUnrecorded({ key, prefix }, context);
   const { events, streams } = context.backend;
   return streams.answer(request, {
-    after: String(after),
+    after: after === "oldest" ? undefined : String(after),
     read: (signal, offer) => {
       const onProgress = (position: number): void => offer(String(position));
       const selects = (event: NumberedEvent): boolean => isUtf8(event.key);
@@ -158,6 +158,33 @@ async function watchRoute(request: IncomingMessage, context: RouteContext): Prom
       );
     },
   });
+}
+
+function watchStartOf(given: string | undefined): number | "oldest" | undefined {
+  if (given === undefined || given === "oldest") return given;
+  if (/^\d{1,15}$/.test(given)) return Number(given);
+  const message = "A watch begins after a revision or a cursor, which is a number, or with ?after=oldest.";
+  throw new HttpError(400, "bad-cursor", message);
+}
+
+/** The store has no events for what was written before it kept revisions. Such keys have the revision 1. */
+async function refuseUnrecorded(
+  { key, prefix }: Record<"key" | "prefix", string | undefined>,
+  context: RouteContext,
+): Promise<void> {
+  if (key !== undefined) {
+    const compare = [{ key, target: "createRevision", operator: "=", operand: 1 }] as const;
+    if ((await transact({ compare }, context)).result.succeeded) throw CursorTooOldError.unrecorded(key);
+    return;
+  }
+  for (let after: string | undefined, more = true; more;) {
+    const { result } = await runStep(rangeOf({ prefix, after, keysOnly: true, limit: 1_000 }), context);
+    const old = result.entries.find(({ revisions }) => revisions.createRevision === 1);
+    if (old !== undefined) throw CursorTooOldError.unrecorded(decodeUtf8(old.key));
+    const last = result.entries.at(-1);
+    after = last && decodeUtf8(last.key);
+    more = result.more && last !== undefined;
+  }
 }
 
 async function* changesOf(events: AsyncIterable<NumberedEvent>): AsyncGenerator<StreamedEvent> {

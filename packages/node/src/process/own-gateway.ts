@@ -142,6 +142,7 @@ export class OwnGateway {
     const idempotency = new IdempotencyKeys({
       owner: ownerOf(fromHex(secrets.gatewaySeed), join(directory, FILES.idempotency)),
       identitiesFile: join(directory, FILES.gatewayIdentities),
+      epoch: () => client.cluster,
       warn: (message: string) => logger.warn(message),
     });
     await idempotency.checkJournals();

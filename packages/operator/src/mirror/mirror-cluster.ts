@@ -28,7 +28,7 @@ export const FOLLOWED_FOLDER = "followed";
 
 export interface MirrorOptions
   extends FeedOptions,
-    Pick<WriterOptions, "target" | "keepsHistory" | "sealingKeys"> {
+    Pick<WriterOptions, "target" | "keepsHistory" | "acceptsGaps" | "sealingKeys"> {
   /** The folder of the mirror's own state. */
   readonly dir: string;
   readonly code: CodeChoice;

@@ -8,7 +8,7 @@ import { fitTables, madeTables, widenTables } from "./fit-tables.ts";
 import type { MirroredState } from "./mirrored-state.ts";
 import { CALLS, EVENTS, GAPS, HISTORY, ownRow, STATUS, TABLES, UNREADABLE } from "./own-tables.ts";
 import { shortDigest } from "./sql-names.ts";
-import { type Update, writeChanges, writeState } from "./update.ts";
+import { lossOf, type Update, type Writing, writeChanges, writeState } from "./update.ts";
 
 const RETRY_MILLIS = 250;
 const DISTRUST = `update ${STATUS.name} set code = null`;
@@ -18,6 +18,8 @@ export interface WriterOptions {
   /** The cluster's identity in hexadecimal. */
   readonly cluster: string;
   readonly keepsHistory: boolean;
+  /** Whether the database may lack events or calls of slots that the mirror cannot execute. */
+  readonly acceptsGaps?: boolean | undefined;
   /** Opens the values that are sealed for the mirror's organisation. */
   readonly sealingKeys?: FileKeyring | undefined;
   /** Whether a write waits for a database that has gone away. */
@@ -101,12 +103,24 @@ export class MirrorWriter {
     const writing = { database, shown: before.slot, keepsHistory: this.keepsHistory, keys, signal, log };
     const hasGap = before.slot < changes.after;
     const isStale = hasGap || before.version !== version || before.code !== code;
-    const fill = (isAltered: boolean) => (isAltered || isStale ? writeState : writeChanges)(writing, update);
+    const fill = async (isAltered: boolean): Promise<void> => {
+      if (hasGap) await this.#refuseLoss(writing, update);
+      await (isAltered || isStale ? writeState : writeChanges)(writing, update);
+    };
     await (made === undefined ? fill(false) : fitTables(database, made, wanted, fill));
     if (hasGap) await database.put(GAPS, [[before.slot + 1, changes.after]]);
     await database.put(STATUS, [ownRow(STATUS, { cluster, slot, service: name, version, code })]);
     this.#seen = slot;
     return slot;
+  }
+
+  async #refuseLoss(writing: Writing, update: Update): Promise<void> {
+    const loss = await lossOf(writing, update);
+    if (loss === undefined) return;
+    const lack = `${this.#options.target.label} would lack ${loss}`;
+    if (!this.#options.acceptsGaps)
+      throw new ConfigurationError(`${lack}: to go on without them, add --accept-gaps`);
+    writing.log(`the mirror goes on without ${loss}`);
   }
 
   async #statusIn(database: Database, made: ReadonlyMap<string, Table> | undefined) {

@@ -47,6 +47,17 @@ export async function writeChanges(writing: Writing, { state, changes }: Update)
   await writeCalls(writing, changes);
 }
 
+/** What the database will lack for good after it has skipped slots; undefined if the state has all that it keeps. */
+export async function lossOf(
+  { database, shown, keepsHistory }: Writing,
+  { events, changes }: Update,
+): Promise<string | undefined> {
+  const last = Math.max(await lastNumber(database, EVENTS), events.origin);
+  if (events.expired > last)
+    return `the events ${last + 1} to ${events.expired}, which the cluster no longer keeps`;
+  return keepsHistory && shown > 0 ? `the calls of the slots ${shown + 1} to ${changes.after}` : undefined;
+}
+
 /** Compares all rows with the collections, and writes those that differ. */
 export async function writeState(writing: Writing, { slot, state, events, changes }: Update): Promise<void> {
   const { database, signal, keepsHistory, log } = writing;

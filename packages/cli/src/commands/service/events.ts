@@ -12,7 +12,8 @@ Examples:
   destiny events --after CURSOR --count 100 --dir cluster
 
 Each event is one line of JSON with type, data, cursor and the version of the service. The events are verified, and
-come in order with no gap and none twice. The command waits for further events until Ctrl-C.`;
+come in order with no gap and none twice. The command waits for further events until Ctrl-C, and fails if the next
+event is no longer kept.`;
 
 interface EventsOptions extends ClientOptions {
   readonly after?: string;
@@ -25,7 +26,7 @@ export function eventsCommand(): Command {
     .description("print the events of the cluster's own service as they come")
     .option(
       "--after <cursor>",
-      'begin after the event with this cursor, or "now" (default: with the oldest that is kept)',
+      'begin after the event with this cursor, "now", or with the "oldest" that is kept (default: with the first event)',
     )
     .addOption(countOption("events"))
     .addHelpText("after", EXAMPLES);

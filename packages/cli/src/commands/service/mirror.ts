@@ -36,7 +36,8 @@ after a stop or a kill. Give PostgreSQL's password in PGPASSWORD or ~/.pgpass, w
 Epochs that are too old for this version go to --bridge. The mirror ends before an epoch whose feature level needs
 a newer Destiny, and that version continues it.`;
 
-const SKIP_ADVICE = "give --from a new export, which leaves out the calls and events before it";
+const SKIP_ADVICE =
+  "give --from a new export and --accept-gaps, which leaves out the calls and events before it";
 /** The bridge says this when it ends before a later epoch, and when it would need an export of such an epoch. */
 const NEEDS_NEWER = "which needs a newer Destiny";
 
@@ -48,6 +49,7 @@ interface Flags extends Omit<ClientOptions, "coordinator">, CodeChoice {
   readonly from?: string;
   readonly sealingKey?: string;
   readonly keepHistory?: true;
+  readonly acceptGaps?: true;
   readonly metrics?: HostPort;
   readonly once?: true;
   readonly json?: true;
@@ -55,7 +57,7 @@ interface Flags extends Omit<ClientOptions, "coordinator">, CodeChoice {
 
 type CommonOptions = Pick<
   MirrorOptions,
-  "target" | "code" | "keepsHistory" | "signal" | "log" | "onWritten" | "sealingKeys"
+  "target" | "code" | "keepsHistory" | "acceptsGaps" | "signal" | "log" | "onWritten" | "sealingKeys"
 >;
 
 /** `destiny mirror`: keeps a SQL database equal to a cluster's collections. */
@@ -76,6 +78,7 @@ export function mirrorCommand(): Command {
     )
     .option("--from <export>", "begin with this export, unless the mirror's own state is as new")
     .option("--keep-history", "from now on, also keep each value of each row, with the call that wrote it")
+    .option("--accept-gaps", "go on if the cluster no longer has events or calls that the database lacks")
     .addOption(
       new Option(
         "--sealing-key <file>",
@@ -103,6 +106,7 @@ async function mirror(file: string | undefined, flags: Flags, bridged: BridgedCo
     target,
     signal,
     keepsHistory: flags.keepHistory === true,
+    acceptsGaps: flags.acceptGaps,
     code: { program: flags.program, allowCode: flags.allowCode },
     log,
     sealingKeys: flags.sealingKey ? await FileKeyring.open(flags.sealingKey, log) : undefined,
@@ -144,6 +148,7 @@ async function fromClusterOfAnyLevel(
 
 async function mirrorByBridge(bridged: BridgedCommand, log: CommonOptions["log"]): Promise<number> {
   const { output, failure } = await bridged.run({
+    without: ["--accept-gaps"],
     more: ["--json"],
     read: text,
     onNote(line) {

@@ -18,7 +18,7 @@ come in order with no gap. The watch waits through an outage, and ends with Ctrl
 
 interface WatchOptions extends ClientOptions {
   readonly prefix?: true;
-  readonly after?: number;
+  readonly after?: number | "oldest";
   readonly count?: number;
   readonly progress?: true;
   readonly json?: true;
@@ -30,7 +30,11 @@ export function watchCommand(): Command {
     .description("print the changes of a key, or of all keys with a prefix")
     .argument("<key>", "the key, or with --prefix the prefix")
     .option("--prefix", "watch all keys that begin with the argument")
-    .option("--after <revision>", "begin after this revision or cursor (default: now)", whole(0, COUNTER_MAX))
+    .option(
+      "--after <revision>",
+      'begin after this revision or cursor, or with the "oldest" change that is kept (default: now)',
+      (text) => (text === "oldest" ? text : whole(0, COUNTER_MAX)(text)),
+    )
     .addOption(countOption("changes"))
     .option("--progress", "also print newer cursors while only other keys change, as PROGRESS and the cursor")
     .option("--json", "print each change as one line of JSON, with its revisions and its cursor")

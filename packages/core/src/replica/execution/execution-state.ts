@@ -208,7 +208,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     events,
     attachments,
     schedule,
-    keyed: new KeyedRunner(keys, time, { hash, traits, clientPolicy }),
+    keyed: new KeyedRunner(keys, time, { hash, traits, clientPolicy, rules: rulesOf(options.parameters) }),
     get partitioned() {
       return isPartitioned();
     },
@@ -320,7 +320,10 @@ function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuo
     keys: new KeyTable(
       options.keyShareBytes,
       shares,
-      () => quotaOf().account.limits.idempotency,
+      {
+        totalBytesMax: () => quotaOf().account.limits.idempotency,
+        spareBytesMax: () => quotaOf().account.spareKeyBytesMax,
+      },
       parameters.retention?.idempotency,
     ),
     events: new EventLog(parameters),
@@ -338,7 +341,8 @@ function readSourcesOf(
   );
   const { changesIn } = traits;
   const suitsOldLibrary = rulesOf(parameters).uniformReads ? undefined : traits.suitsOldLibrary;
-  const clients = { epoch: epoch?.number ?? 0, policy, suitsOldLibrary, users };
+  const mayAskOrigin = rulesOf(parameters).eventOrigin;
+  const clients = { epoch: epoch?.number ?? 0, policy, suitsOldLibrary, mayAskOrigin, users };
   const sources = [new EventSource(events, service, unfinished, clients), ...ofDriver];
   if (changesIn === undefined) return sources;
   const open: ChangeSourceParts["open"] = (work) =>

@@ -1,3 +1,4 @@
+import type { Rules } from "../../kernel/rules.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../wire/clients/reply.ts";
@@ -33,6 +34,7 @@ const DISKS_FULL: Outcome = {
 interface Context extends Pick<InvocationOptions, "clientPolicy"> {
   readonly hash: Hash;
   readonly traits: ServiceTraits;
+  readonly rules: Rules;
 }
 
 type Time = Pick<AgreedTime, "isAvailable" | "now" | "serviceTime">;
@@ -56,9 +58,11 @@ export class KeyedRunner {
   readonly #time: Time;
   readonly #hash: Hash;
   readonly #traits: ServiceTraits;
+  readonly #rules: Rules;
   readonly #policy: Context["clientPolicy"];
 
-  constructor(table: KeyTable, time: Time, { hash, traits, clientPolicy }: Context) {
+  constructor(table: KeyTable, time: Time, { hash, traits, clientPolicy, rules }: Context) {
+    this.#rules = rules;
     this.#policy = clientPolicy;
     this.#traits = traits;
     this.#table = table;
@@ -98,7 +102,7 @@ export class KeyedRunner {
     const record = Writer.pooled(digest.length + repeated.length)
       .digest(digest)
       .raw(repeated);
-    this.#table.add(own, record.finish(), command.keepSeconds);
+    this.#table.add(own, record.finish(), command);
     const { seq, entry } = occasion;
     return command.asksPosition ? { ...outcome, first: { seq, entry, isNew: true } } : outcome;
   }
@@ -115,7 +119,7 @@ export class KeyedRunner {
     if (refusal !== undefined) return refusal;
 
     const result = new Uint8Array(note.content);
-    this.#table.add({ identity: occasion.caller, key }, result, KEY_LIMITS.noteSeconds);
+    this.#table.add({ identity: occasion.caller, key }, result, { keepSeconds: KEY_LIMITS.noteSeconds });
     return { ok: true, result };
   }
 
@@ -131,6 +135,7 @@ export class KeyedRunner {
     const command = unlessMalformed(() => decodeKeyedCommand(operation.subarray(isForReceipt ? 1 : 0)));
     // A command may ask for a receipt or for its position, but not for both.
     if (command?.asksPosition && isForReceipt) return null;
+    if (command?.staysAsSpare && !this.#rules.spareKeys) return null;
     // A user's keys have no secret salt, so anybody could guess them and get their outcomes.
     if (command?.former.some(({ identity }) => isUserOrOrganisation(identity))) return null;
     return this.#time.isAvailable ? command : null;

@@ -285,7 +285,7 @@ export class StandaloneGateway {
         streamsMax: requestsMax,
         unexpected: (err) => logger.error({ err }, "unexpected"),
       }),
-      idempotency: new IdempotencyKeys({ ...idempotency, warn }),
+      idempotency: new IdempotencyKeys({ ...idempotency, epoch: () => client.cluster, warn }),
       status: () => this.#status(),
       unreadiness: () =>
         this.#listens ? this.#watch.unreadiness() : ["not all ports of the gateway listen"],

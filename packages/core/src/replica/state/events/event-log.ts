@@ -118,6 +118,11 @@ export class EventLog implements DirectPart {
     return this.#restoreMark;
   }
 
+  /** The number before that of the first event, even if that event has expired. Only restores raise it. */
+  get origin(): number {
+    return this.#shift;
+  }
+
   /** Whether any event has named its readers, even one that has expired since. */
   get hasRestricted(): boolean {
     return this.#hasRestricted;

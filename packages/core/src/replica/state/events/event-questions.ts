@@ -46,11 +46,11 @@ export interface PageQuestion {
 
 /**
  * Asks for the events after the one with this number. Null asks for the {@link LogFacts} and the number of
- * the newest event.
+ * the newest event, and "origin" for the number before that of the first event.
  */
 export interface EventRequest {
   readonly filter: EventFilter;
-  readonly after: number | null;
+  readonly after: number | null | "origin";
   readonly audience?: Audience | undefined;
 }
 
@@ -60,7 +60,9 @@ export type EventQuestion =
   /** Have the events up to `last` expired? Only "yes" is answered, with no bytes. */
   | { readonly type: "expired"; readonly last: number }
   /** What are the {@link LogFacts}? Answered only if the log has reached `last`. */
-  | { readonly type: "facts"; readonly last: number };
+  | { readonly type: "facts"; readonly last: number }
+  /** Does the first event that was ever emitted have the number `last` + 1? Only "yes" is answered, with no bytes. */
+  | { readonly type: "origin"; readonly last: number };
 
 /** Facts about the event log that a reader asks for before its first page of events. */
 export interface LogFacts {
@@ -70,8 +72,12 @@ export interface LogFacts {
   readonly isPublic: boolean;
 }
 
-const TYPES = ["page", "expired", "facts"] as const;
+const TYPES = ["page", "expired", "facts", "origin"] as const;
 const EVENT_BYTES_MIN = 18;
+// The values of the byte that says what a request asks for.
+const FACTS = 0;
+const PAGE = 1;
+const ORIGIN = 2;
 // The values of the first byte of an audience.
 const EVERYONE = 1;
 const ONE_KEY = 2;
@@ -88,16 +94,25 @@ export function passes(filter: EventFilter, key: Uint8Array): boolean {
 
 export function encodeEventRequest({ filter, after, audience }: EventRequest): Uint8Array {
   const out = writeFilter(filter, new Writer(16 + filter.key.length));
-  return writeAudience(audience, after === null ? out.u8(0) : out.u8(1).u48(after)).finish();
+  if (typeof after === "number") out.u8(PAGE).u48(after);
+  else out.u8(after === null ? FACTS : ORIGIN);
+  return writeAudience(audience, out).finish();
 }
 
 /** Throws `DecodeError` for malformed bytes, as do all `decode` functions of this file. */
 export function decodeEventRequest(bytes: Uint8Array): EventRequest {
   return decodeAll(bytes, (input) => ({
     filter: readFilter(input),
-    after: input.flag() ? input.u48() : null,
+    after: readAfter(input),
     ...readAudience(input),
   }));
+}
+
+function readAfter(input: Reader): EventRequest["after"] {
+  const kind = input.u8();
+  if (kind === PAGE) return input.u48();
+  if (kind !== FACTS && kind !== ORIGIN) throw new DecodeError("an unknown request for events");
+  return kind === FACTS ? null : "origin";
 }
 
 export function encodeEventQuestion(question: EventQuestion): Uint8Array {

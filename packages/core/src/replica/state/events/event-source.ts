@@ -8,6 +8,7 @@ import { ANSWER_BYTES_MAX } from "../../../wire/clients/read-messages.ts";
 import { accountOf, isUserOrOrganisation } from "../../../wire/clients/user-id.ts";
 import { toHex } from "../../../wire/hex.ts";
 import { NOTHING } from "../../../wire/peers/messages.ts";
+import { DecodeError } from "../../../wire/reader.ts";
 import { type PagedLog, type ReadSource, ReadTopic } from "../../base/read-source.ts";
 import { type ClientPolicy, isAdmitted } from "../clients/client-policy.ts";
 import type { UserTable } from "../users/user-table.ts";
@@ -45,6 +46,8 @@ interface KeptPage {
 export interface EpochClients extends Pick<ServiceTraits, "suitsOldLibrary"> {
   readonly epoch: number;
   readonly policy: ClientPolicy;
+  /** False at a level without the rule `eventOrigin`. */
+  readonly mayAskOrigin?: boolean;
   readonly users?: Pick<UserTable, "organisations" | "keys" | "actsAs"> | undefined;
 }
 
@@ -62,7 +65,10 @@ export class EventSource implements ReadSource {
   readonly topic: ReadTopic = ReadTopic.Events;
   readonly log: PagedLog = {
     end: () => this.#log.count,
-    positionOf: (request) => decodeEventRequest(request).after,
+    positionOf: (request) => {
+      const { after } = decodeEventRequest(request);
+      return after === "origin" ? null : after;
+    },
     requestAfter: (request, after) => encodeEventRequest({ ...decodeEventRequest(request), after }),
     lastOf: (question) => decodeEventQuestion(question).last,
   };
@@ -89,7 +95,8 @@ export class EventSource implements ReadSource {
   }
 
   allows(client: Digest, request: Uint8Array, signer?: Digest): boolean {
-    const { filter, audience } = decodeEventRequest(request);
+    const { filter, after, audience } = decodeEventRequest(request);
+    if (after === "origin") this.#checkOriginRule();
     const { key, isPrefix } = filter;
     if (typeof audience === "object" && audience.key !== client) return false;
     // Two keys of one user may have different roles.
@@ -105,6 +112,7 @@ export class EventSource implements ReadSource {
 
   resolve(request: Uint8Array): Uint8Array | null {
     const { filter, after, audience: asked } = decodeEventRequest(request);
+    if (after === "origin") return encodeEventQuestion({ type: "origin", last: this.#log.origin });
     const audience = isCertified(asked) ? this.#withPresentRoles(asked) : asked;
     if (audience === null) return null;
     // The client or this replica has yet to enter the other's epoch.
@@ -120,13 +128,11 @@ export class EventSource implements ReadSource {
 
   answer(bytes: Uint8Array): Uint8Array | "later" | "unknown" {
     const question = decodeEventQuestion(bytes);
+    if (question.type === "origin") return this.#confirmOrigin(question.last);
     const { count, expired, deleted } = this.#log;
     if (question.last > (question.type === "expired" ? expired : count)) return "later";
     if (question.type === "expired") return NOTHING;
-    if (question.type === "facts") {
-      const { id, mayReadEvents } = this.#service;
-      return encodeLogFacts({ service: id?.name ?? "", isPublic: mayReadEvents === undefined });
-    }
+    if (question.type === "facts") return this.#facts();
     const { after, last, audience } = question;
     if (!this.#serves(audience)) return "unknown";
     if (this.#statesOtherRoles(audience)) return "later";
@@ -139,6 +145,7 @@ export class EventSource implements ReadSource {
 
   effort(bytes: Uint8Array): number {
     const question = decodeEventQuestion(bytes);
+    if (question.type === "origin") this.#checkOriginRule();
     if (question.type !== "page") return 0;
     const { deleted } = this.#log;
     const selection = this.#selectionOf(question);
@@ -148,6 +155,20 @@ export class EventSource implements ReadSource {
       if (!this.#isKnownToFail(selection, number)) read += 1;
     }
     return Math.floor(read / EVENTS_PER_UNIT);
+  }
+
+  #facts(): Uint8Array {
+    const { id, mayReadEvents } = this.#service;
+    return encodeLogFacts({ service: id?.name ?? "", isPublic: mayReadEvents === undefined });
+  }
+
+  #confirmOrigin(origin: number): Uint8Array | "unknown" {
+    this.#checkOriginRule();
+    return origin === this.#log.origin ? NOTHING : "unknown";
+  }
+
+  #checkOriginRule(): void {
+    if (this.#clients.mayAskOrigin === false) throw new DecodeError("an unknown question about events");
   }
 
   /**

@@ -10,8 +10,9 @@ import { Shares } from "../retention/shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { MARKS_KEY, noteKey, RETENTION_KEY, recordKey } from "./entry-keys.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
-import { type Group, KeyGroups } from "./key-groups.ts";
+import { type Group, type Keeping, KeyGroups } from "./key-groups.ts";
 import { KEY_DIGEST_BYTES, type OwnedKey } from "./keyed-command.ts";
+import { type SpareGroup, SpareGroups } from "./spare-groups.ts";
 
 const GROUP_KEYS_MAX = 64;
 /** What a group counts for its own entry, its item in the heap, and its identity's account. */
@@ -26,10 +27,31 @@ const FORECAST_GROUPS_MAX = 16;
  * ask for.
  */
 const DELAY_SECONDS = 3;
+/** Spare keys are deleted down to this part of their room, so that not each new key causes a round. */
+const SPARE_FILL = 0.875;
+
+/** The present limits of all records, and of the spare ones among them. */
+export interface KeyRoom {
+  totalBytesMax(): number;
+  spareBytesMax(): number;
+}
+
+const AMPLE_ROOM: KeyRoom = {
+  totalBytesMax: () => Number.POSITIVE_INFINITY,
+  spareBytesMax: () => Number.POSITIVE_INFINITY,
+};
+
+interface Stored {
+  readonly entries: Entries;
+  readonly groups: KeyGroups;
+  readonly heap: ExpiryHeap;
+  readonly spares: SpareGroups;
+}
 
 /** The number and the size of the idempotency keys of all identities. */
 export interface KeyUsage {
   readonly keys: number;
+  /** Without the spare keys. */
   readonly bytes: number;
   /** No identity within its own share is refused a key while `bytes` is below this size. */
   readonly shareBytes: number;
@@ -42,16 +64,19 @@ export interface KeyUsage {
  * A command with a key does not wait for the agreed time. Its key joins a group, which one round of the
  * agreed time closes. A later round, whose readings are therefore newer than all keys of the group, sets the
  * time at which the group expires.
+ *
+ * An expired group may stay as a spare one. It then counts in no account, and is deleted when other keys need its
+ * room, so it never causes a refusal.
  */
 export class KeyTable implements DirectPart {
   readonly part: Part = Part.Idempotency;
   readonly #shareBytesMax: number;
   readonly #shares: Shares;
-  readonly #totalBytesMax: () => number;
+  readonly #room: KeyRoom;
   /** The size that the administrators allow, and the last such size that the records have met. */
   readonly #retention: number;
   #metRetention = Number.POSITIVE_INFINITY;
-  #stored: { readonly entries: Entries; readonly groups: KeyGroups; readonly heap: ExpiryHeap } | null = null;
+  #stored: Stored | null = null;
   #keys = 0;
   #bytes = 0;
   /** The numbers of the newest group, of the newest closed group, and of the newest dated group. */
@@ -62,21 +87,26 @@ export class KeyTable implements DirectPart {
   #closedAt = 0;
   #earliestExpiry = Number.POSITIVE_INFINITY;
 
-  /** The identities' `shares` and the present `totalBytesMax` also limit the records. */
+  /** The identities' `shares` and the present `room` also limit the records. */
   constructor(
     shareBytes: number = KEY_LIMITS.shareBytesMax,
     shares: Shares = new Shares({}),
-    totalBytesMax: () => number = () => Number.POSITIVE_INFINITY,
+    room: KeyRoom = AMPLE_ROOM,
     retention: number = Number.POSITIVE_INFINITY,
   ) {
     this.#retention = retention;
     this.#shareBytesMax = shareBytes;
     this.#shares = shares;
-    this.#totalBytesMax = totalBytesMax;
+    this.#room = room;
   }
 
+  /** The size of the keys that must be kept. */
   get bytes(): number {
     return this.#bytes;
+  }
+
+  get spareBytes(): number {
+    return this.#stored?.spares.bytes ?? 0;
   }
 
   bytesOf(identity: Digest): number {
@@ -101,8 +131,9 @@ export class KeyTable implements DirectPart {
     this.#closed = read();
     this.#dated = read();
     this.#closedAt = read();
-    this.#stored = { entries, groups: new KeyGroups(entries), heap: new ExpiryHeap(entries, read()) };
-    this.#earliestExpiry = this.#stored.heap.earliest;
+    const heap = new ExpiryHeap(entries, read());
+    this.#stored = { entries, groups: new KeyGroups(entries), heap, spares: new SpareGroups(entries) };
+    this.#earliestExpiry = heap.earliest;
     const met = entries.get(RETENTION_KEY);
     this.#metRetention = met === undefined ? Number.POSITIVE_INFINITY : new Reader(met).u48();
   }
@@ -129,21 +160,21 @@ export class KeyTable implements DirectPart {
   }
 
   /** Adds the record of a key that has none, or a note. Either counts against its writer's room. */
-  add(owned: OwnedKey, record: Uint8Array, keepSeconds: number): void {
+  add(owned: OwnedKey, record: Uint8Array, keeping: Keeping): void {
     const { entries, groups } = this.#open;
     this.#noteRetention();
     let bytes = KEY_LIMITS.keyBytes + record.length;
     let number = groups.accountOf(owned.identity).last;
-    if (number <= this.#closed || !takesKey(groups.get(number), keepSeconds)) {
+    if (number <= this.#closed || !takesKey(groups.get(number), keeping)) {
       this.#created += 1;
       number = this.#created;
-      groups.create(number, owned.identity, keepSeconds);
+      groups.create(number, owned.identity, keeping);
       bytes += GROUP_BYTES;
       // The quota reads this part's size, which must not depend on whether a checkpoint was taken.
       if (number === 1) this.flush();
     }
     groups.addKey(number, owned.key, bytes);
-    entries.put(entryKeyOf(owned, keepSeconds), record);
+    entries.put(entryKeyOf(owned, keeping.keepSeconds), record);
     this.#keys += 1;
     this.#bytes += bytes;
   }
@@ -186,10 +217,11 @@ export class KeyTable implements DirectPart {
 
   /** The time from which {@link advance} has work, if the last round has given the time `now`. */
   dueTime(now: number): number {
-    if (this.#mustShrink) return now;
-    if (this.#dated === this.#created) return this.#earliestExpiry;
+    if (this.#mustShrink || this.#hasSparesAbove(1)) return now;
+    const earliest = Math.min(this.#earliestExpiry, this.#open.spares.earliest);
+    if (this.#dated === this.#created) return earliest;
     const hasBacklog = this.#dated < this.#closed && now !== this.#closedAt;
-    return Math.min(this.#earliestExpiry, hasBacklog ? now : nextSecond(now));
+    return Math.min(earliest, hasBacklog ? now : nextSecond(now));
   }
 
   /**
@@ -198,15 +230,51 @@ export class KeyTable implements DirectPart {
    */
   advance(now: number): void {
     if (this.#keys === 0) return;
-    const { groups, heap } = this.#open;
+    const { heap, spares } = this.#open;
     if (now !== this.#closedAt) this.#dateClosedGroups(now);
     if (this.#dated === this.#closed && nextSecond(now) !== nextSecond(this.#closedAt)) {
       this.#closed = this.#created;
       this.#closedAt = now;
     }
-    for (let cost = 0; cost < KEY_LIMITS.deletedPerRoundMax && (heap.earliest <= now || this.#mustShrink);)
-      cost += GROUP_COST + this.#deleteKeys(groups.remove(heap.pop()));
+    const { deletedPerRoundMax } = KEY_LIMITS;
+    let cost = 0;
+    while (cost < deletedPerRoundMax && (heap.earliest <= now || this.#mustShrink))
+      cost += this.#expire(heap.pop(), now);
+    while (cost < deletedPerRoundMax && (spares.earliest <= now || this.#hasSparesAbove(SPARE_FILL)))
+      cost += this.#deleteKeys(spares.removeOldest());
     this.#earliestExpiry = heap.earliest;
+  }
+
+  /** Deletes a group, or makes it a spare one. Returns the cost. */
+  #expire(number: number, now: number): number {
+    const { groups, spares } = this.#open;
+    const group = groups.remove(number);
+    this.#bytes -= group.bytes;
+    if (!group.staysAsSpare || group.expiresAt > now) return this.#deleteKeys(group, group.keepSeconds);
+
+    const expiresAt = Math.min(group.expiresAt + 1_000 * KEY_LIMITS.spareSeconds, COUNTER_MAX);
+    spares.append(number, { ...group, expiresAt });
+    // An account that has more than its part loses its own oldest keys, and not those of others.
+    const account = accountOf(group.identity);
+    let cost = GROUP_COST;
+    while (cost < KEY_LIMITS.deletedPerRoundMax && this.#hasTooManySpares(account))
+      cost += this.#deleteKeys(spares.removeOldest(account));
+    return cost;
+  }
+
+  /** Whether an account has more spare keys than stays free, or than its share has room for. */
+  #hasTooManySpares(account: Digest): boolean {
+    const own = this.#open.spares.bytesOf(account);
+    const share = this.#shares.of(account) ?? Number.POSITIVE_INFINITY;
+    return own > 0 && (own > this.#spareRoom - this.spareBytes || own + this.bytesOf(account) > share);
+  }
+
+  #hasSparesAbove(fill: number): boolean {
+    return this.spareBytes > 0 && this.spareBytes > fill * this.#spareRoom;
+  }
+
+  get #spareRoom(): number {
+    return Math.min(2 * this.#shareBytes - this.#bytes, this.#room.spareBytesMax());
   }
 
   /**
@@ -237,16 +305,15 @@ export class KeyTable implements DirectPart {
     }
   }
 
-  /** Returns the number of the deleted keys. */
-  #deleteKeys({ identity, keys, bytes, keepSeconds }: Group): number {
+  /** Returns the cost. */
+  #deleteKeys({ identity, keys }: SpareGroup, keepSeconds = 0): number {
     for (let at = 0; at < keys.length; at += KEY_DIGEST_BYTES)
       this.#open.entries.delete(
         entryKeyOf({ identity, key: keys.subarray(at, at + KEY_DIGEST_BYTES) }, keepSeconds),
       );
     const count = keys.length / KEY_DIGEST_BYTES;
     this.#keys -= count;
-    this.#bytes -= bytes;
-    return count;
+    return GROUP_COST + count;
   }
 
   /**
@@ -262,7 +329,7 @@ export class KeyTable implements DirectPart {
   }
 
   get #shareBytes(): number {
-    return Math.min(this.#shareBytesMax, this.#totalBytesMax() / 2);
+    return Math.min(this.#shareBytesMax, this.#room.totalBytesMax() / 2);
   }
 
   get #open() {
@@ -274,8 +341,9 @@ function entryKeyOf(owned: OwnedKey, keepSeconds: number): Uint8Array {
   return keepSeconds === KEY_LIMITS.noteSeconds ? noteKey(owned.key) : recordKey(owned);
 }
 
-function takesKey(group: Group, keepSeconds: number): boolean {
-  return group.keepSeconds === keepSeconds && group.keys.length < GROUP_KEYS_MAX * KEY_DIGEST_BYTES;
+function takesKey(group: Group, { keepSeconds, staysAsSpare = false }: Keeping): boolean {
+  const isAlike = group.keepSeconds === keepSeconds && group.staysAsSpare === staysAsSpare;
+  return isAlike && group.keys.length < GROUP_KEYS_MAX * KEY_DIGEST_BYTES;
 }
 
 function nextSecond(millis: number): number {

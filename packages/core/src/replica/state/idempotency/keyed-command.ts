@@ -8,8 +8,9 @@ import { KEY_LIMITS } from "../retention/key-limits.ts";
 export const KEY_DIGEST_BYTES = 16;
 /** The fingerprint of a call of the library, whose body is its whole request. */
 export const LIBRARY_FINGERPRINT: Uint8Array = new Uint8Array(KEY_DIGEST_BYTES);
-/** This bit is in the byte that counts the former identities. */
+/** These bits are in the byte that counts the former identities. */
 const ASKS_POSITION = 128;
+const STAYS_AS_SPARE = 32;
 
 /** An idempotency key of one identity. */
 export interface OwnedKey {
@@ -26,6 +27,8 @@ export interface KeyedCommand {
   /** The same idempotency key under the identities that the caller had before. */
   readonly former: readonly OwnedKey[];
   readonly keepSeconds: number;
+  /** Whether the key stays `KEY_LIMITS.spareSeconds` longer where there is room. It needs the rule `spareKeys`. */
+  readonly staysAsSpare?: boolean;
   /**
    * The agreed time after which this attempt does not execute. A replica could otherwise withhold it until
    * its key has expired.
@@ -45,7 +48,8 @@ export interface KeyedCommand {
 /** Encodes an operation of the kind `Keyed`. */
 export function encodeKeyedCommand(command: KeyedCommand): Uint8Array {
   const out = new Writer(64 + command.body.length).u8(OperationKind.Keyed);
-  out.raw(command.key).u8(command.former.length | (command.asksPosition ? ASKS_POSITION : 0));
+  const flags = (command.asksPosition ? ASKS_POSITION : 0) | (command.staysAsSpare ? STAYS_AS_SPARE : 0);
+  out.raw(command.key).u8(command.former.length | flags);
   for (const { identity, key } of command.former) out.digest(identity).raw(key);
   return out
     .u32(command.keepSeconds)
@@ -60,7 +64,8 @@ export function decodeKeyedCommand(operation: Uint8Array): KeyedCommand {
   const input = new Reader(operation.subarray(1));
   const key = input.raw(KEY_DIGEST_BYTES);
   const head = input.u8();
-  const length = head & ~ASKS_POSITION;
+  const length = head & ~(ASKS_POSITION | STAYS_AS_SPARE);
+  const staysAsSpare = (head & STAYS_AS_SPARE) > 0;
   const asksPosition = head >= ASKS_POSITION;
   if (length > KEY_LIMITS.formerMax) throw new DecodeError("too many former identities");
   const former = Array.from({ length }, () => ({
@@ -71,5 +76,6 @@ export function decodeKeyedCommand(operation: Uint8Array): KeyedCommand {
   const notAfter = input.u48();
   if (keepSeconds > KEY_LIMITS.keepSecondsMax) throw new DecodeError("a key that is kept for too long");
   const fingerprint = input.raw(KEY_DIGEST_BYTES);
-  return { key, former, keepSeconds, notAfter, fingerprint, asksPosition, body: input.raw(input.remaining) };
+  const body = input.raw(input.remaining);
+  return { key, former, keepSeconds, staysAsSpare, notAfter, fingerprint, asksPosition, body };
 }

@@ -8,6 +8,7 @@ import {
   checkpointBytesOn,
   configuredLimits,
   fittedLimits,
+  fittedSpareKeyBytes,
   type Limits,
   RETENTION_LIMITS,
   type Usage,
@@ -74,8 +75,8 @@ export class StorageAccount {
 
   /** The bytes that cannot be dropped to make room for a write. */
   get fixedBytes(): number {
-    const { data, idempotency, other } = this.#measure();
-    return data + idempotency + other;
+    const { data, other } = this.#measure();
+    return data + this.#parts.keys.bytes + other;
   }
 
   /**
@@ -88,7 +89,15 @@ export class StorageAccount {
 
   get limits(): Limits {
     const { capacity } = this.#disks;
-    return capacity === AMPLE ? this.#configured : fittedLimits(this.#configured, this.#measure(), capacity);
+    if (capacity === AMPLE) return this.#configured;
+    return fittedLimits(this.#configured, this.#measure(), capacity, this.#parts.keys.spareBytes);
+  }
+
+  /** The room that the disks have for spare idempotency keys. */
+  get spareKeyBytesMax(): number {
+    const { capacity } = this.#disks;
+    if (capacity === AMPLE) return Number.POSITIVE_INFINITY;
+    return fittedSpareKeyBytes(this.#measure(), capacity, this.#parts.keys.spareBytes);
   }
 
   /** The size of batches after which small disks need a checkpoint, because only a checkpoint frees the log. */
@@ -154,7 +163,7 @@ export class StorageAccount {
       compacted: stored - history,
       events: events.storedBytes,
       replies: clients.replyBytes,
-      idempotency: keys.bytes,
+      idempotency: keys.bytes + keys.spareBytes,
       other: clients.size * CLIENT_RECORD_BYTES + (schedule.pending?.storedBytes ?? 0),
     };
   }

@@ -14,6 +14,8 @@ export const KEY_LIMITS = {
   keyBytes: 128,
   /** The longest time for which a command may ask its key to be kept: eight days. */
   keepSecondsMax: 691_200,
+  /** A spare key stays up to this much longer than it must: 23 hours, which make the usual hour a day. */
+  spareSeconds: 82_800,
   /** How long a note is kept: 31 days. No key is kept that long, so this time also marks a group of notes. */
   noteSeconds: 2_678_400,
   /** The maximum size of an operation on a note. */

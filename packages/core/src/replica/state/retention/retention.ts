@@ -68,13 +68,13 @@ export function retainable(roomBytes: number): number {
 
 /**
  * Lowers the limits to disks of this capacity. Idempotency records come first, because they cannot be
- * dropped. Replies get a quarter of the rest. Events and history get equal parts of what remains, and each
+ * dropped, except the `spareKeyBytes` among them. Replies get a quarter of the rest. Events and history get equal parts of what remains, and each
  * may use what the other does not.
  */
-export function fittedLimits(limits: Limits, usage: Usage, capacity: number): Limits {
+export function fittedLimits(limits: Limits, usage: Usage, capacity: number, spareKeyBytes = 0): Limits {
   const atLeastMin = (bytes: number): number => Math.max(RETENTION_LIMITS.bytesMin, Math.floor(bytes));
   const room = capacity - usage.data - usage.other;
-  const budget = retainable(room - usage.idempotency);
+  const budget = droppableRoom(usage, capacity, spareKeyBytes) - spareKeyBytes;
   const replies = Math.min(limits.replies, atLeastMin(budget / 4));
   const rest = budget - replies;
   const each = atLeastMin(rest - Math.min(rest / 2, usage.events, usage.history + usage.compacted));
@@ -86,6 +86,15 @@ export function fittedLimits(limits: Limits, usage: Usage, capacity: number): Li
     replies,
     idempotency: Math.min(limits.idempotency, Math.max(KEY_LIMITS.bytesOnFullDisksMax, retainable(room))),
   };
+}
+
+/** Spare idempotency records get a quarter of the room for what can be dropped. */
+export function fittedSpareKeyBytes(usage: Usage, capacity: number, spareKeyBytes: number): number {
+  return Math.floor(droppableRoom(usage, capacity, spareKeyBytes) / 4);
+}
+
+function droppableRoom({ data, other, idempotency }: Usage, capacity: number, spareKeyBytes: number): number {
+  return retainable(capacity - data - other - (idempotency - spareKeyBytes));
 }
 
 /** The size of batches after which a checkpoint is due on disks that have reported this capacity. */
