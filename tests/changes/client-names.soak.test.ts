@@ -62,10 +62,8 @@ test("after a key is replaced, the new key, the old key's scheduled command, an 
   const printed = await run(
     [
       "init",
-      "-n",
-      "3",
-      "--protocol",
-      "destiny",
+      "--cluster",
+      cluster.directory,
       "--from",
       pathOf("backup"),
       "--program",

@@ -144,18 +144,7 @@ test("a service is upgraded, a dead member is replaced, and an export is restore
   const restored = join(folder, "restored");
   await succeeds("export", "--dir", local.directory, "--out", backup);
   const origin = ["--from", backup, "--cluster", join(local.directory, "client.json")];
-  await succeeds(
-    "init",
-    ...origin,
-    "-n",
-    "3",
-    "--protocol",
-    "destiny",
-    "--program",
-    program,
-    "--dir",
-    restored,
-  );
+  await succeeds("init", ...origin, "--program", program, "--dir", restored);
   await Promise.all([0, 2].map((id) => local.kill(id)));
   const successor = new LocalCluster(restored);
   onTestFinished(() => successor.stop());

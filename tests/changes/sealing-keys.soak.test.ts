@@ -58,7 +58,7 @@ test("values of two keys open in a running mirror in PostgreSQL, and in a restor
 
   await run("export", "--out", at("export"), ...dir);
   const restored = ["--dir", at("restored"), "--program", program];
-  await run("init", "-n", "3", "--protocol", "destiny", "--from", at("export"), ...restored);
+  await run("init", "--cluster", cluster.directory, "--from", at("export"), ...restored);
   const up = background("up", ...restored);
   await expect.poll(() => up.stdout + up.stderr, PATIENT).toContain("Ctrl");
   await bid("c", 3, at("restored"));

@@ -144,14 +144,16 @@ test("an idle service is restored with its events, and a restored replica surviv
   writeFileSync(at("cut.export"), bytes.subarray(0, -1));
   const restore = [
     "init",
+    "-p",
+    "destiny",
     "-n",
     "3",
-    "--protocol",
-    "destiny",
     "--program",
     NOTES_FILE,
     "--dir",
     at("notes-new"),
+    "--cluster",
+    at("notes"),
     "--from",
   ];
   expect(await destiny(...restore, at("cut.export"))).toMatchObject({
@@ -159,7 +161,7 @@ test("an idle service is restored with its events, and a restored replica surviv
     stderr: expect.stringContaining("cut"),
   });
   expect(readdirSync(folder).filter((name) => name.includes("notes-new"))).toEqual([]);
-  expect(await done(...restore, at("notes.export"))).toContain("NOT checked");
+  await done(...restore, at("notes.export"));
 
   const { cluster, db } = await started(at("notes-new"));
   await notes(db).add({ text: "three", stars: 1 });
@@ -206,10 +208,7 @@ test("an export after a change of epoch is verified with the first client.json",
     at("epochs.export"),
     "--cluster",
     at("first.json"),
-    "-n",
-    "3",
-    "--protocol",
-    "destiny",
+    "--keep-keys",
     "--dir",
     at("epochs-new"),
   );
@@ -233,19 +232,7 @@ test("the export of a killed survivor without a checkpoint has its executed comm
   expect(await done(...survivor)).toContain("the word of replica 1 alone");
   expect(contentOf(at("lost", "replica-1"))).toEqual(content);
   const origin = at("lost", "client.json");
-  const printed = await done(
-    "init",
-    "--from",
-    at("lost.export"),
-    "--cluster",
-    origin,
-    "-n",
-    "3",
-    "--protocol",
-    "destiny",
-    "--dir",
-    at("found"),
-  );
+  const printed = await done("init", "--from", at("lost.export"), "--cluster", origin, "--dir", at("found"));
   expect(printed).toContain("NOT certified");
   const { db } = await started(at("found"));
   expect(await db.get("key9")).toBe("9");

@@ -46,10 +46,8 @@ test("an auditor that is no client reads a closed history and exports, until its
     "init",
     "--from",
     backup,
-    "--replicas",
-    "3",
-    "--protocol",
-    "destiny",
+    "--cluster",
+    directory,
     "--dir",
     pathOf("restored"),
   );
@@ -69,17 +67,7 @@ test("an auditor that is no client reads a closed history and exports, until its
   copyFileSync(backup, pathOf("earlier.export"));
   await run("export", "--key", key, "--out", later, "--keep", "1");
   expect([later, backup, pathOf("earlier.export")].map(existsSync)).toEqual([true, true, false]);
-  await destiny(
-    "init",
-    "--from",
-    later,
-    "--replicas",
-    "3",
-    "--protocol",
-    "destiny",
-    "--dir",
-    pathOf("elsewhere"),
-  );
+  await destiny("init", "--from", later, "--cluster", directory, "--dir", pathOf("elsewhere"));
   expect(readGenesis(pathOf("elsewhere/genesis.json")).history).toEqual({ ...setting, auditors: [] });
 
   const follower = new Command(["follow", "--key", key, "--out", pages, "--dir", directory]);

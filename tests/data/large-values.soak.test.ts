@@ -99,7 +99,7 @@ test("a cluster that is made from an export has the large values", async () => {
   const file = join(directory, "..", "export");
   const next = join(directory, "..", "restored");
   await succeeds("export", "--dir", directory, "--out", file);
-  await succeeds("init", "--from", file, "--dir", next, "--replicas", "3", "--protocol", "destiny");
+  await succeeds("init", "--from", file, "--dir", next, "--cluster", directory);
   const restored = new LocalCluster(next);
   await restored.start();
   await expectStoredIn(next).finally(() => restored.stop());

@@ -2,10 +2,8 @@ import { mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClientKey, readClientKey } from "@destiny/node/configuration/key-files";
-import { type Genesis, identityOf } from "@destiny/node/genesis/genesis";
 import type { SlotReport } from "@destiny/node/live/live-report";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { afterAll, expect, onTestFinished, test } from "vitest";
 import { destiny } from "../support/command.ts";
 import { NOTES_FILE } from "../support/services/notes-service.ts";
@@ -100,7 +98,7 @@ test(
     await first.stop();
 
     const from = ["--from", at("backup"), "--cluster", join(first.directory, "client.json")];
-    await done("init", "--dir", at("dealt"), ...from);
+    await done("init", "--dir", at("dealt"), "--protocol", "dqpbft", ...from);
     const second = await found("second", { n: 3, keys: ["--certificates", "multisig"], both: from });
     expect(second.genesis.schemes).toMatchObject({
       commits: { kind: "multisig" },
@@ -141,21 +139,5 @@ test("the error for a folder that has accepted no genesis names that cause", asy
   expect(await destiny("start", "--config", at("early"))).toMatchObject({
     code: 2,
     stderr: expect.stringContaining("has not accepted a genesis yet"),
-  });
-});
-
-test("init --from warns that the exported cluster's external signers are gone", async () => {
-  const bed = await ExportBed.make();
-  onTestFinished(() => bed.remove());
-  const genesis: Genesis = {
-    ...bed.genesis,
-    replicas: bed.genesis.replicas.map((each) => ({ ...each, signer: { ...each.signer, external: true } })),
-  };
-  const tree = treeOf(1);
-  const proof = { identity: identityOf(genesis), anchor: await bed.anchor(tree, 64, genesis) };
-  writeFileSync(at("external"), bytesOf({ ...(await bed.header(tree)), ...proof }, tree));
-  expect(await destiny("init", "--dir", at("children"), "--from", at("external"))).toMatchObject({
-    code: 0,
-    stderr: expect.stringContaining("had external signers, and the new one has none"),
   });
 });

@@ -126,9 +126,10 @@ test("founders assemble the same genesis of an export, and are warned of changes
     at("backup"),
     "--cluster",
     at("later.json"),
+    "--keep-keys",
   ];
   const first = await destiny(...words, "--dir", at("ours"));
-  expect(first.stderr).toContain("the cluster has changed since");
+  expect(first.stderr).toContain("Some changes after the export are unknown");
   const [, time = ""] = /--restored-at (\S+)/.exec(first.stdout) ?? [];
   await destiny(...words, "--dir", at("theirs"), "--restored-at", time);
   expect(readFileSync(at("theirs/genesis.json"), "utf8")).toBe(readFileSync(at("ours/genesis.json"), "utf8"));

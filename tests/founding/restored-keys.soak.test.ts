@@ -77,16 +77,23 @@ test("approvers are warned of a removed key that returns", { timeout: 240_000 },
   expect(await change("organisations", "list")).toContain(`  sealing key ${after.sealing}`);
 });
 
-test("a restore that knows no later epoch names each key that stays", async () => {
-  const { under, stderr } = await restore("blind", "init", "-n", "3");
+test("a restore that knows no later epoch needs a decision, and names each key that stays", async () => {
+  const init = ["init", "--from", at("backup"), "--dir", at("blind")];
+  const origin = ["--cluster", at("first.json")];
+  expect(await destiny(...init)).toMatchObject({ code: 2, stderr: expect.stringContaining("add --cluster") });
+  expect(await destiny(...init, ...origin)).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("--keep-keys"),
+  });
+  const { under, stderr } = await restore("blind", "init", ...origin, "--keep-keys");
   for (const key of [...Object.values(gone), ...Object.values(before)])
     expect(under("stay in force")).toContain(key);
-  expect(stderr).toContain("Changes after the export are unknown");
+  expect(stderr).toContain("Some changes after the export are unknown");
 });
 
 test("a restore takes the removals and replacements of the epochs beside client.json, and no other key", async () => {
-  const origin = ["--cluster", join(directory, "client.json")];
-  const { under, inForce, stdout } = await restore("exact", "init", "-n", "3", ...origin);
+  const origin = ["--cluster", cluster.local.replicaDirectory(0)];
+  const { under, inForce, stdout } = await restore("exact", "init", ...origin);
   expect(stdout).toContain(`${gone.client} "gone", not admitted`);
   for (const key of [...Object.values(gone), ...Object.values(before)]) {
     expect(inForce).not.toContain(key);
@@ -104,23 +111,27 @@ test("a copy of the epochs counts up to a damaged one, and a removed key that an
   cpSync(at("copy"), at("with-epochs"), { recursive: true });
   cpSync(join(cluster.local.replicaDirectory(0), "epochs"), at("with-epochs/epochs"), { recursive: true });
   writeFileSync(at("with-epochs/epochs/5.handover"), "damaged");
-  const options = ["--cluster", at("with-epochs/client.json"), "--auditor", gone.auditor];
-  const { stderr, inForce } = await restore("revived", "init", "-n", "3", ...options);
+  const options = ["--cluster", at("with-epochs/client.json"), "--auditor", gone.auditor, "--keep-keys"];
+  const { stderr, inForce } = await restore("revived", "init", ...options);
   expect([after.client, after.issuer].map((key) => inForce.includes(key))).toEqual([true, false]);
-  expect(stderr).toContain("does not show single clients");
   expect(stderr).toContain("epochs/5.handover is not used, because it is damaged");
   expect(stderr).toContain(`has removed the auditor ${gone.auditor} of "gone", and it is in force again`);
 });
 
 test("an old client.json beside later epochs is reported, and a handover that cannot be read stops no restore", async () => {
   copyFileSync(at("first.json"), at("with-epochs/first.json"));
-  const stale = await restore("stale", "init", "-n", "3", "--cluster", at("with-epochs/first.json"));
+  const stale = await restore("stale", "init", "--cluster", at("with-epochs/first.json"), "--keep-keys");
   expect(stale.stderr).toContain("epochs/2.handover is not used, because client.json is only of epoch 0");
-  expect(stale.stderr).toContain("client.json is older than the export");
 
   rmSync(at("with-epochs/epochs/2.handover"));
   mkdirSync(at("with-epochs/epochs/2.handover"));
-  const { stderr } = await restore("unread", "init", "-n", "3", "--cluster", at("with-epochs/client.json"));
+  const { stderr } = await restore(
+    "unread",
+    "init",
+    "--cluster",
+    at("with-epochs/client.json"),
+    "--keep-keys",
+  );
   expect(stderr).toContain("epochs/2.handover is not used, because it is damaged or cannot be read");
 });
 
@@ -130,7 +141,7 @@ test("a later client.json alone shows who has left and the present sealing keys"
     const plan = { directory: at(`replica-${name}`), host: `${name}.example.org` };
     cards.push((await createOrganisation(plan, name, at(`keys-${name}`))).cardPath);
   }
-  const origin = ["--cluster", at("copy/client.json")];
+  const origin = ["--cluster", at("copy/client.json"), "--keep-keys"];
   const { under, stdout, stderr, inForce } = await restore("shown", "assemble", ...cards, ...origin);
   for (const key of [...Object.values(gone), before.sealing]) {
     expect(inForce).not.toContain(key);
@@ -139,7 +150,7 @@ test("a later client.json alone shows who has left and the present sealing keys"
   expect(inForce).toContain(after.sealing);
   expect(stderr).toContain('"gone" counts as retired');
   expect(stderr).toContain(`The key ${before.client} acts as "acme", and no card has that name`);
-  expect(stderr).toContain("does not show single clients");
+  expect(stderr).toContain("the keys are known only up to epoch");
   expect(under("is not signed")).toContain(after.sealing);
   expect(stdout).toContain("--from EXPORT --cluster");
   expect(stdout).toMatch(/^Compare this identity .*\n\nidentity +[0-9a-f]{64}\n/);

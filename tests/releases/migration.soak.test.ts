@@ -73,15 +73,7 @@ test.for(CLUSTERS.filter(({ version }) => version >= "0.3.0"))(
       "--cluster",
       at(`${cluster.name}/client.json`),
     ];
-    const restore = (file?: string): string[] => [
-      "init",
-      ...origin,
-      ...programOf(file),
-      "-n",
-      "3",
-      "--dir",
-      directory,
-    ];
+    const restore = (file?: string): string[] => ["init", ...origin, ...programOf(file), "--dir", directory];
     let program = cluster.program && at(cluster.program);
     if (cluster.exportNeedsBridge || cluster.next) {
       expect(await destiny(...restore(program))).toMatchObject({

@@ -27,8 +27,6 @@ test.for([
     "init",
     ...origin,
     ...programOf(cluster.program && at(cluster.program)),
-    "-n",
-    "3",
     "--dir",
     at("restored"),
   );

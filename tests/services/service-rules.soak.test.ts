@@ -86,18 +86,7 @@ test("a version keeps its rules in a restart, a join, an audit and a restore", a
   const restored = join(folder, "restored");
   await succeeds("export", "--dir", local.directory, "--out", backup);
   const origin = ["--from", backup, "--cluster", join(local.directory, "client.json")];
-  await succeeds(
-    "init",
-    ...origin,
-    "-n",
-    "3",
-    "--protocol",
-    "destiny",
-    "--program",
-    program,
-    "--dir",
-    restored,
-  );
+  await succeeds("init", ...origin, "--program", program, "--dir", restored);
   const successor = new LocalCluster(restored);
   onTestFinished(() => successor.stop());
   await successor.start();

@@ -24,7 +24,9 @@ test("tools work on a small stack with a warning, and end at a call that overflo
   await withUsualStack("export", "--out", join(folder, "deep.export"));
   await withUsualStack(...follow);
   const warning = /warning: the stack is too small.*ulimit -s 8192/;
-  expect(await withSmallStack("init", "--from", "deep.export", "--dir", "restored")).toMatch(warning);
+  expect(
+    await withSmallStack("init", "--from", "deep.export", "--cluster", dir, "--dir", "restored"),
+  ).toMatch(warning);
   expect(await withSmallStack(...audit)).toMatch(warning);
 
   await withUsualStack("call", "largest", "1");

@@ -255,17 +255,7 @@ test("a restore ends all registrations, and keeps revocations and a replaced iss
   const source = pathOf("restored");
   const count = await enter(before);
   await run("export", "--out", pathOf("backup"));
-  const restore = [
-    "init",
-    "-n",
-    "3",
-    "--protocol",
-    "destiny",
-    "--from",
-    pathOf("backup"),
-    "--program",
-    program,
-  ];
+  const restore = ["init", "--cluster", directory, "--from", pathOf("backup"), "--program", program];
   const { stderr } = await destiny(...restore, "--dir", source);
   const [present, replaced] = ["acme", "acme-first"].map((name) =>
     publicKeyOf(readIssuerFile(pathOf(name)).key),

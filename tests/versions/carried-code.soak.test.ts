@@ -211,10 +211,9 @@ test("a restore names the export's code, and takes it once the operator has unpa
     "init",
     "--from",
     backup,
-    "--replicas",
-    "3",
-    "--protocol",
-    "destiny",
+    "--cluster",
+    at("client.json"),
+    "--keep-keys",
     "--dir",
     at("restored"),
   ];

@@ -232,17 +232,7 @@ describe("the code that a cluster carries", () => {
 
   test("a restore names the export's code, and takes it once the operator has unpacked it", async () => {
     await succeeds("export", "--out", BACKUP, ...WHERE);
-    const init = [
-      "init",
-      "--from",
-      BACKUP,
-      "--replicas",
-      "3",
-      "--protocol",
-      "destiny",
-      "--dir",
-      at("restored"),
-    ];
+    const init = ["init", "--from", BACKUP, "--cluster", at("cluster"), "--dir", at("restored")];
     expect((await destiny(...init)).stderr).toContain("--program code/shop-2.json");
     await succeeds("versions", BACKUP, "--out", at("code"), ...WHERE);
     expect(readFileSync(at("code/shop-1/fee.mjs"), "utf8")).toContain("fee ??= 1");

@@ -1,10 +1,16 @@
-import { dirname, resolve } from "node:path";
+import { existsSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { readClusterFile } from "@destiny/client/cluster-file";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { readEpochs } from "@destiny/node/configuration/chain-files";
+import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { FILES } from "@destiny/node/configuration/replica-files";
+import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { type RestoredCluster, type RestoreOptions, restoreCluster } from "@destiny/operator/export/restore";
 import { restoredKeyWarnings } from "@destiny/operator/export/restored-keys";
 import type { ClusterPlan, InitialCluster } from "@destiny/operator/init/init-cluster";
-import { shellWord } from "../output/command-name.ts";
+import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { formatPairs, note, printLine } from "../output/print.ts";
 import { factsOfExport, rowsOfExport, withProgress } from "./describe-export.ts";
@@ -36,48 +42,48 @@ export async function initFrom(
     }),
   );
   if (options.json === undefined) describe(made, options);
-  if (made.from.genesis.replicas.some(({ signer }) => signer.external))
-    note(
-      "warning: the exported cluster had external signers, and the new one has none. To have them again, found it with destiny assemble --from.",
-    );
   const warnings = restoredKeyWarnings(made.from, made.genesis);
   for (const warning of warnings) note(`warning: ${warning}`);
   const { from, ...initial } = made;
   const { featureLevel } = parametersOf(made.genesis);
   return {
     ...initial,
-    restored: { ...factsOfExport(from), checked: origin.cluster !== undefined, featureLevel, warnings },
+    restored: { ...factsOfExport(from), featureLevel, warnings },
   };
 }
 
-/** Reads the file of `--cluster`. */
+/** Reads what `--cluster` names. A restore needs it, because anybody can write an export. */
 export function readExportedCluster(
-  path: string | undefined,
+  named: string | undefined,
 ): Pick<RestoreOptions, "cluster" | "clusterFolder"> {
-  if (path === undefined) return {};
-  const cluster = readClusterFile(resolve(path), "name the client.json of the cluster that was exported");
-  return { cluster, clusterFolder: dirname(resolve(path)) };
-}
-
-/** Says whether the export was checked to come from the cluster that the user means. */
-export function describeOrigin({ from, cluster }: FromOptions): string {
-  if (cluster !== undefined) return `the cluster that ${cluster} describes`;
-  const check = `destiny verify ${shellWord(from)} --connect OLD/client.json`;
-  return `NOT checked: anybody can write such a file. Compare the identity above with "cluster" in the old client.json, or run ${check}`;
+  if (named === undefined)
+    throw new UsageError(
+      "a restore checks that the export is of your cluster: add --cluster with that cluster's newest client.json, or with the folder of one of its replicas",
+    );
+  const path = resolve(named);
+  if (existsSync(join(path, FILES.settings)))
+    return { cluster: describeEpochs(readEpochs(path)), clusterFolder: path };
+  const inFolder = join(path, CLUSTER_FILES.client);
+  const file = existsSync(inFolder) ? inFolder : path;
+  const cluster = readClusterFile(file, "name the client.json of the cluster that was exported");
+  return { cluster, clusterFolder: dirname(file) };
 }
 
 function describe({ from, genesis }: RestoredCluster, options: FromOptions): void {
-  const origin = describeOrigin(options);
   const level = describeLevel(parametersOf(from.genesis).featureLevel, parametersOf(genesis).featureLevel);
   printLine(`Restored from ${options.from}:`);
   printLine(
     formatPairs([
       ...rowsOfExport({ ...from, genesis: { ...from.genesis, service: genesis.service } }),
-      ["origin", origin],
+      ["origin", `the cluster that ${options.cluster} describes`],
       ["feature level", level],
     ]),
   );
   printLine("The new cluster has a new identity and new keys: give its client.json to all clients.");
+  if (parametersOf(genesis).featureLevel < NEWEST_FEATURE_LEVEL)
+    printLine(
+      "The service keeps the limits of work and the globals that its version had. destiny upgrade raises the level, and says first what that changes.",
+    );
   if (genesis.access !== undefined && options.access === undefined)
     printLine("The access rules name the same clients as before, and not the new client.key.");
 }

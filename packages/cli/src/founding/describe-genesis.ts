@@ -21,7 +21,6 @@ import { describeService, isSameService } from "@destiny/runtime/program/program
 import { fingerprintOfSigner } from "@destiny/signer/card";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { factsOfExport, rowsOfExport } from "../export/describe-export.ts";
-import { describeOrigin } from "../export/init-from.ts";
 import { formatPairs, formatTable, note, printLine } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { type Section, withoutCardKeys } from "./card-keys.ts";
@@ -303,7 +302,7 @@ function stateLines({ start }: Genesis, { head, from, cluster }: NamedExport): s
     `the export ${from}`,
     ...rows.map(([label, text]) => `${label}: ${text}`),
     digest,
-    `origin: ${describeOrigin({ from, cluster })}`,
+    `origin: the cluster that ${cluster} describes`,
   ];
 }
 

@@ -1,6 +1,7 @@
 import { DEFAULT_RETENTION } from "@destiny/core/parameters";
 import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { quotaOf } from "@destiny/node/genesis/quota";
+import type { RestoreDecisions } from "@destiny/operator/export/restore-decisions";
 import { readAccessFile } from "@destiny/operator/init/access-file";
 import type { ClusterTerms } from "@destiny/operator/init/init-cluster";
 import { type Command, Option } from "commander";
@@ -26,6 +27,7 @@ export interface TermsOptions extends FoundingOptions {
   readonly from?: string;
   readonly cluster?: string;
   readonly restoredAt?: number;
+  readonly keepKeys?: true;
   readonly pinProgram?: boolean;
 }
 
@@ -38,7 +40,7 @@ export function nameOption(): Option {
 export function fromOption(): Option {
   return new Option(
     "--from <file>",
-    "begin with the state, service, clients, issuers, access rules and history's readers of this export",
+    "begin with the state of this export, and with each setting of its cluster that no option or card replaces",
   ).conflicts(["with", "keepEvents", "keepEventsMib"]);
 }
 
@@ -46,7 +48,15 @@ export function fromOption(): Option {
 export function originClusterOption(): Option {
   return new Option(
     "--cluster <file>",
-    "with --from: the newest client.json of the cluster that the export must be of; keys that are known to be removed later stay out",
+    "needed with --from: the newest client.json of the exported cluster, or a folder of that cluster or of one of its replicas",
+  );
+}
+
+/** `--keep-keys`: the decision that a restore needs if keys may have been removed after the export. */
+export function keepKeysOption(): Option {
+  return new Option(
+    "--keep-keys",
+    "with --from: keep the export's keys and access rules, although they may have ended after the export",
   );
 }
 
@@ -64,12 +74,15 @@ export function keepEventsMibOption(): Option {
     .default(DEFAULT_RETENTION.eventBytesKept / MIB);
 }
 
-/** Throws if `--cluster` or `--restored-at` is given without `--from`. */
+/** Throws if an option of a restore is given without `--from`. */
 export function checkOrigin({
   from,
   cluster,
   restoredAt,
-}: Pick<TermsOptions, "from" | "cluster" | "restoredAt">): void {
+  keepKeys,
+}: Pick<TermsOptions, "from" | "cluster" | "restoredAt" | "keepKeys">): void {
+  if (from === undefined && keepKeys)
+    throw new UsageError("--keep-keys is about the keys of an export: give the export with --from FILE");
   if (from === undefined && restoredAt !== undefined)
     throw new UsageError("--restored-at is the time of a restore: give the export with --from FILE");
   if (from === undefined && cluster !== undefined)
@@ -80,7 +93,10 @@ export function checkOrigin({
  * Reads the files that the options name. With `--from`, options that are not given stay undefined, so that
  * the export's values apply.
  */
-export async function termsOf(options: TermsOptions, command: Command): Promise<ClusterTerms> {
+export async function termsOf(
+  options: TermsOptions,
+  command: Command,
+): Promise<ClusterTerms & Pick<RestoreDecisions, "keepKeys">> {
   const { name, program, pinProgram, from } = options;
   checkOrigin(options);
   const quota = quotaOf({ quotaBytes: options.quota, shareBytes: options.share });
@@ -100,12 +116,14 @@ export async function termsOf(options: TermsOptions, command: Command): Promise<
       ...(await foundingPlan(options)),
     };
   }
+  const isTyped = (option: string): boolean => command.getOptionValueSource(option) === "cli";
   return {
     program,
     pinProgram,
     access,
-    parameters,
-    name: command.getOptionValueSource("name") === "cli" ? name : undefined,
+    parameters: { ...parameters, slowReplicas: isTyped("slow") ? options.slow : undefined },
+    keepKeys: options.keepKeys,
+    name: isTyped("name") ? name : undefined,
     ...clientsPlan(options),
     issuers: readIssuers(options.issuer),
     history: historyChoiceOf(options),

@@ -9,6 +9,7 @@ import type { IssuingKeys } from "@destiny/node/genesis/genesis";
 import { ISSUERS_MAX } from "@destiny/node/genesis/issuers";
 import { clientChangesAfter } from "@destiny/node/host/setup/client-changes";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
+import { exportOf } from "@destiny/testkit/node/exported-epoch";
 import { expect, test } from "vitest";
 import { termsAfter } from "../export/restore.ts";
 import { draftNext } from "./draft.ts";
@@ -114,7 +115,7 @@ test("other changes and a restore keep the issuers", async () => {
   ];
   const last = intents.reduce((each, intent) => surveyAfter(each, draftNext(each, intent)), survey);
   expect(last.current.admission.issuers).toEqual(issuers);
-  expect((await termsAfter(last.current, {}, () => undefined)).issuers).toEqual(issuers);
+  expect((await termsAfter(exportOf(last.current), {}, () => undefined)).issuers).toEqual(issuers);
 });
 
 test("a user loses its leases with its organisation's issuer, and not with a list of keys", () => {

@@ -10,6 +10,7 @@ import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { makeCard, makeSurvey, surveyAfter } from "@destiny/testkit/node/drafts";
+import { exportOf } from "@destiny/testkit/node/exported-epoch";
 import { expect, test } from "vitest";
 import { termsAfter } from "../export/restore.ts";
 import { readSubmitterKey, submitterSeed } from "./cluster-folder.ts";
@@ -131,7 +132,7 @@ test("a gateway's key can submit a change, and a removed key is not used for tha
 
 test("a restored cluster has the clients of the exported epoch", async () => {
   const restored = async ({ current }: Survey) =>
-    (await makeCluster(await termsAfter(current, {}, () => undefined))).genesis;
+    (await makeCluster(await termsAfter(exportOf(current), {}, () => undefined))).genesis;
   expect((await restored(after(open, remove(BOB)))).admission).toEqual({ type: "anyone", removed: [BOB] });
   const { admission, access } = await restored(after(after(listed, remove(BOB)), add(CAROL)));
   const clients = admission.type === "list" ? admission.clients : [];
@@ -188,7 +189,7 @@ test("a key keeps its name through other changes, its removal and a restore, unt
     expect(draft(named, change).admission.names).toEqual({ [ALICE]: "acme" });
   const removed = after(named, remove(ALICE));
   const terms = await termsAfter(
-    removed.current,
+    exportOf(removed.current),
     { admission: [BOB], clientNames: { [BOB]: "acme" } },
     () => undefined,
   );
@@ -224,7 +225,7 @@ test.each([
 test("a restored cluster that admits anyone refuses the named keys of old gateways and removed clients", async () => {
   const old = present(open.current.replicas[0], "a replica").gatewayKey;
   const removedAfter = async ({ current }: Survey) =>
-    (await termsAfter(current, { admission: "anyone" }, () => undefined)).removedClients;
+    (await termsAfter(exportOf(current), { admission: "anyone" }, () => undefined)).removedClients;
   expect(await removedAfter(after(open, addAs(old, "acme")))).toEqual([old]);
   expect(await removedAfter(after(named, remove(ALICE)))).toEqual([ALICE]);
 });

@@ -4,7 +4,7 @@ import { checkLevel } from "@destiny/node/genesis/check-level";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { makeSurvey } from "@destiny/testkit/node/drafts";
 import { expect, test } from "vitest";
-import { inheritedParameters } from "../export/restore.ts";
+import { parametersAfter } from "../export/inherited-parameters.ts";
 import { type ClusterPlan, plannedParameters } from "../init/init-cluster.ts";
 import type { Proposal } from "./proposal.ts";
 import { describeDifference } from "./review/difference.ts";
@@ -57,16 +57,20 @@ test("a new version has the level at which it comes into force", () => {
   expect(() => upgraded(ninth, { service: second, featureLevel: 10 })).toThrow("one change cannot");
 });
 
-test("a restore gives level 10, and keeps the level of the version", () => {
-  const exported = [epochWith({ featureLevel: 7 }), ninth, raised, upgraded(raised, { service: second })];
-  const restored = exported.map((epoch) =>
-    plannedParameters("destiny", 3, { service: first, parameters: inheritedParameters(epoch, false) }),
-  );
-  expect(restored.map(({ versionLevel }) => versionLevel)).toEqual([9, 9, 9, 10]);
-  for (const parameters of restored) {
-    expect(parameters.featureLevel).toBe(10);
-    expect(Object.keys(RECORDS).filter((name) => name in parameters)).toEqual([]);
-  }
+const seventh = epochWith({ featureLevel: 7 });
+test.each([
+  [[epochWith({ featureLevel: 6, serviceLevel: 5 })], { featureLevel: 10, versionLevel: 9 }],
+  [[seventh], { featureLevel: 9, limitsLevel: 7 }],
+  [[{ ...seventh, service: second }], { featureLevel: 9, limitsLevel: 7, sharedGlobals: true }],
+  [[seventh, epochWith({ featureLevel: 8 })], { featureLevel: 9, limitsLevel: 7 }],
+  [[seventh, { ...epochWith({ featureLevel: 8 }), service: second }], { featureLevel: 10, versionLevel: 9 }],
+  [[ninth], { featureLevel: 9, limitsLevel: 7, sharedGlobals: true }],
+  [[seventh, ninth, raised], { featureLevel: 10, versionLevel: 9 }],
+  [[raised, upgraded(raised, { service: second })], { featureLevel: 10, versionLevel: 10 }],
+])("a restore keeps the level of the version, and what a raise would take from it (%#)", (epochs, levels) => {
+  const parameters = parametersAfter(epochs, { program: "shop.js" });
+  expect(plannedParameters("destiny", 3, { service: first, parameters })).toMatchObject(levels);
+  expect(parameters).toEqual({ ...plain, ...levels });
 });
 
 test("at level 9, a version keeps its parameters until the next version", () => {

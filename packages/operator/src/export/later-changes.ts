@@ -9,6 +9,7 @@ import { machineFolders } from "@destiny/node/configuration/machine-folders";
 import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
 import type { Genesis, GenesisClientPolicy } from "@destiny/node/genesis/genesis";
+import { historyOf, isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { issuersOf, withIssuers } from "@destiny/node/genesis/issuers";
 import { keysIn, keysOfKind, keysOver } from "@destiny/node/genesis/key-list";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
@@ -23,8 +24,8 @@ export interface LaterEpochs {
   readonly epochs: readonly Genesis[];
   /** The last epoch whose keys are all known. */
   readonly knownUntil: number;
-  /** The epoch of `client.json`; undefined without that file. */
-  readonly newest: number | undefined;
+  /** The epoch of `client.json`. */
+  readonly newest: number;
   /** The organisations that count as retired only because `client.json` has none of their keys. */
   readonly absent: readonly string[];
   /** A handover of the epoch after `knownUntil` that was found and not used. */
@@ -42,11 +43,10 @@ interface UnusedHandover {
  */
 export async function laterEpochsOf(
   head: ExportHead,
-  cluster: ClusterDescription | undefined,
+  cluster: ClusterDescription,
   folder: string | undefined,
 ): Promise<LaterEpochs> {
   const exported = head.epochs.length - 1;
-  if (cluster === undefined) return { epochs: [], knownUntil: exported, newest: undefined, absent: [] };
   const newest = cluster.epoch ?? 0;
   const folders =
     folder === undefined ? [] : [folder, ...(unlessFailing(() => machineFolders(folder)) ?? [])];
@@ -107,8 +107,9 @@ function shownBy(cluster: ClusterDescription, last: Genesis, absent: readonly st
 }
 
 /**
- * The export's description without the keys that were removed later, and with their replacements. A key that
- * replaces none is not taken: a restore may be meant to undo an intruder's changes.
+ * The export's description without the keys that were removed later, and with their replacements. A history that
+ * was closed later is closed. A key that replaces none is not taken: a restore may be meant to undo an intruder's
+ * changes.
  */
 export function withLaterChanges(old: Genesis, later: readonly Genesis[]): Genesis {
   const last = later.at(-1);
@@ -120,6 +121,7 @@ export function withLaterChanges(old: Genesis, later: readonly Genesis[]): Genes
   const clients = clientsAfter(old, rest.admission, last);
   return {
     ...rest,
+    history: isHistoryClosed(last) ? { ...historyOf(rest), readers: "auditors" } : rest.history,
     admission: withIssuers(clients, Object.fromEntries(issuers)),
     sealingKeys: mergeSealingKeys(sealingKeys),
   };

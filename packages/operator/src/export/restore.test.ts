@@ -3,10 +3,12 @@ import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { toHex } from "@destiny/core/wire/hex";
 import { readClientId } from "@destiny/node/configuration/key-files";
+import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import { clusterOf } from "@destiny/node/genesis/genesis";
 import { treeIn } from "@destiny/node/host/export/stored-state";
 import { Store } from "@destiny/node/store/store";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
+import { exportOf } from "@destiny/testkit/node/exported-epoch";
 import { afterAll, expect, test } from "vitest";
 import type { ClusterPlan } from "../init/init-cluster.ts";
 import { openExport, type RestoredCluster, restoreCluster, termsAfter } from "./restore.ts";
@@ -25,11 +27,11 @@ const tree = treeOf(100);
 const header = await bed.header(tree);
 const bytes = bytesOf(header, tree);
 
-function restore(content: Uint8Array, plan: Partial<ClusterPlan> = {}): Promise<RestoredCluster> {
+function restore(content: Uint8Array, plan: Partial<ClusterPlan> = {}, of = bed): Promise<RestoredCluster> {
   const file = join(bed.folder, "export");
   writeFileSync(file, content);
   const whole = { replicas: 4, protocol: "dqpbft", directory: join(bed.folder, "new"), ...plan };
-  return restoreCluster({ file, plan: whole, log: () => undefined });
+  return restoreCluster({ file, cluster: describeCluster(of.genesis), plan: whole, log: () => undefined });
 }
 
 test("a file that ends too early leaves nothing behind", async () => {
@@ -66,7 +68,7 @@ test.each([
   [{ featureLevel: 6 }, undefined],
 ])("the restore of an export with %j and a quota keeps its retention of events", async (levels, events) => {
   const old = { ...bed.genesis, parameters: { ...bed.genesis.parameters, quotaBytes: 2_097_152, ...levels } };
-  const { parameters } = await termsAfter(old, {}, () => undefined);
+  const { parameters } = await termsAfter(exportOf(old), {}, () => undefined);
   expect(parameters).toMatchObject({ featureLevel: 10, quotaBytes: 2_097_152 });
   expect([parameters?.retention?.events, parameters?.storageLevel]).toEqual([events, undefined]);
 });
@@ -74,14 +76,14 @@ test.each([
 test.each([-8 * 24, 1])("an agreed time of the restore %i hours from now is refused", async (hours) => {
   const file = join(bed.folder, "export");
   writeFileSync(file, bytes);
-  await expect(openExport({ file, restoredAt: Date.now() + hours * 3_600_000 })).rejects.toThrow(
-    "last seven days",
-  );
+  await expect(
+    openExport({ file, cluster: describeCluster(bed.genesis), restoredAt: Date.now() + hours * 3_600_000 }),
+  ).rejects.toThrow("last seven days");
 });
 
 test("the export of a user's service is refused without its program", async () => {
   const own = await ExportBed.make({ service: { name: "shop", version: "2" } });
-  const refusal = restore(bytesOf(await own.header(tree), tree), { directory: join(own.folder, "new") });
+  const refusal = restore(bytesOf(await own.header(tree), tree), { directory: join(own.folder, "new") }, own);
   await expect(refusal.finally(() => own.remove())).rejects.toThrow(
     /"shop", version 2: name its module with --program/,
   );

@@ -1,57 +1,41 @@
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
-import { type Parameters, versionLevelOf } from "@destiny/core/parameters";
 import { RESTORE_TIME } from "@destiny/core/replica/execution/restore-numbers";
-import { configuredLimits } from "@destiny/core/replica/state/retention/retention";
 import type { Organisation } from "@destiny/core/replica/state/users/organisations";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { mergeNames } from "@destiny/node/genesis/client-names";
-import { clusterOf, type Genesis, type GenesisAccessRule, parametersOf } from "@destiny/node/genesis/genesis";
-import { auditorsWithoutServer, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
-import { keysIn, keysOfKind } from "@destiny/node/genesis/key-list";
+import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
 import { OlderDataError, refuseOlderData, runsOwnService } from "@destiny/node/genesis/older-data";
-import { KINDS_IN_QUOTA, quotaOf } from "@destiny/node/genesis/quota";
 import { ExportError } from "@destiny/node/host/export/format";
 import { hashedCollectionIn } from "@destiny/node/store/hashed-state";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
-import { portableAccessRules } from "../init/access-file.ts";
-import {
-  type ClusterPlan,
-  type ClusterTerms,
-  type InitialCluster,
-  initCluster,
-} from "../init/init-cluster.ts";
+import { type ClusterPlan, type InitialCluster, initCluster } from "../init/init-cluster.ts";
+import { isPinnedProgram } from "../init/pinned-program.ts";
 import { CarriedCode, unpackedNameOf } from "./carried-code.ts";
 import { readExportFile } from "./export-file.ts";
 import type { OnProgress } from "./export-reader.ts";
 import type { TreeSource } from "./first-stores.ts";
 import type { ExportHead } from "./header-check.ts";
-import { type LaterEpochs, laterEpochsOf, withLaterChanges } from "./later-changes.ts";
+import { type InheritedPlan, inheritedPlan } from "./inherited-plan.ts";
+import { type LaterEpochs, laterEpochsOf } from "./later-changes.ts";
+import { decidedEpoch, type RestoreDecisions } from "./restore-decisions.ts";
 
 /** How far an agreed time of a restore may lie before and after this machine's clock. */
 const AGREED_TIME_MILLIS = { before: 7 * 86_400_000, after: 300_000 } as const;
-
-/** The first feature level at which a quota lowers the default retentions. */
-const LIMITED_RETENTIONS_LEVEL = 6;
 
 /** How an export is restored. */
 export interface RestoreOptions {
   readonly file: string;
   /** The cluster that the export must be of. */
-  readonly cluster?: ClusterDescription | undefined;
+  readonly cluster: ClusterDescription;
   /** The folder of that cluster's `client.json`, which may have the epochs after the export. */
   readonly clusterFolder?: string | undefined;
   /** The time of the restore that the founders have agreed on; this machine's clock if absent. */
   readonly restoredAt?: number | undefined;
-  /**
-   * The new cluster. It has the newest feature level. The service and the founding data come
-   * from the export. So do the name, the admitted clients and the access rules, unless the plan has them.
-   */
-  readonly plan: ClusterPlan;
+  /** The new cluster's folder, and the settings in which it differs from the exported cluster. */
+  readonly plan: RestoreDecisions & Pick<ClusterPlan, "directory">;
   readonly log: (line: string) => void;
   readonly onProgress?: OnProgress | undefined;
   readonly signal?: AbortSignal | undefined;
@@ -81,10 +65,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<RestoredC
     at,
     write: (directories, genesis) => writeFirstStores(directories, clusterOf(genesis), source),
   };
-  const terms = await termsAfter(from.genesis, options.plan, options.log, {
-    file: options.file,
-    later: from.later.epochs,
-  });
+  const terms = await termsAfter(from, options.plan, options.log, options.file);
   const plan = { ...options.plan, ...terms, start };
   return { ...(await initCluster(plan, options.log, options.signal)), from };
 }
@@ -139,26 +120,28 @@ function timeOfRestore(agreed: number | undefined): number {
 
 /**
  * The settings of a new cluster that continues the exported one: the operator's choices, completed from the
- * old genesis and the `later` epochs. Throws `ConfigurationError` unless the chosen program can run the
- * service. `file` is the export.
+ * export in `file`. Throws `ConfigurationError` for a missing decision, and unless the chosen program can run
+ * the service.
  */
 export async function termsAfter(
-  old: Genesis,
-  chosen: ClusterTerms,
+  { genesis, epochs, later }: Pick<RestoredExport, "genesis" | "epochs" | "later">,
+  chosen: RestoreDecisions,
   log: RestoreOptions["log"],
-  { file, later = [] }: { readonly file?: string | undefined; readonly later?: readonly Genesis[] } = {},
-): Promise<ClusterTerms> {
-  const terms = withInheritedTerms(chosen, withLaterChanges(old, later));
+  file?: string,
+): Promise<InheritedPlan> {
+  const terms = inheritedPlan(epochs.with(-1, decidedEpoch(genesis, later, chosen)), chosen);
   if (terms.access?.length === 0)
     throw new ConfigurationError(
-      "all clients in the export's access rules were removed later: give new rules with --access FILE",
+      "no client of the export's access rules is left: give new rules with --access FILE",
     );
-  return { ...terms, service: await serviceFor(chosen, old, log, file) };
+  const service = await serviceFor(terms, genesis, log, file);
+  checkPin(chosen, genesis, file);
+  return { ...terms, service };
 }
 
 /** The service of the new cluster. Throws `ConfigurationError` unless the plan's program can run it. */
 async function serviceFor(
-  { program }: ClusterTerms,
+  { program, parameters: inherited }: InheritedPlan,
   old: Genesis,
   log: RestoreOptions["log"],
   file: string | undefined,
@@ -175,12 +158,20 @@ async function serviceFor(
     );
   const { openService } = await import("./open-service.ts");
   // A restore begins an epoch of its own, so the level of the export is no reason for the bridge.
-  const parameters = { ...old.parameters, ...inheritedParameters(old, false), storageLevel: undefined };
+  const parameters = { ...old.parameters, ...inherited, storageLevel: undefined };
   try {
     return (await openService({ ...old, parameters }, { program, executesCommands: false, log })).service.id;
   } catch (error) {
     throw error instanceof OlderDataError ? new OlderDataError(file, error.causes) : error;
   }
+}
+
+function checkPin({ program, pinProgram }: RestoreDecisions, old: Genesis, file: string | undefined): void {
+  if (program === undefined || pinProgram !== undefined || isPinnedProgram(old, program)) return;
+  throw new ConfigurationError(
+    `the exported cluster has approved the program with the digest ${old.programDigest}, and ${program} is another: ` +
+      `name the approved program, or approve this one with --pin-program${carriedAdvice(old, file)}`,
+  );
 }
 
 function carriedAdvice(old: Genesis, from: string | undefined): string {
@@ -191,81 +182,4 @@ function carriedAdvice(old: Genesis, from: string | undefined): string {
     `To read it, run destiny versions ${from} --out code. ` +
     `To run it, add --program code/${unpackedNameOf(carried.service)}.json`
   );
-}
-
-function withInheritedTerms(plan: ClusterTerms, old: Genesis): ClusterTerms {
-  const access = plan.access ?? portableAccessRules(old);
-  const parameters = {
-    ...quotaOf(old.parameters),
-    ...plan.parameters,
-    ...inheritedParameters(old, plan.program === undefined),
-  };
-  return {
-    ...plan,
-    access,
-    founding: old.founding,
-    name: plan.name ?? old.name,
-    admission: plan.admission ?? admissionOf(old, access),
-    clientNames: mergeNames(old.admission.names, plan.clientNames),
-    issuers: { ...old.admission.issuers, ...plan.issuers },
-    sealingKeys: old.sealingKeys,
-    // The old cluster's servers are no members of the new one.
-    history: chooseHistory(plan.history, { ...historyOf(old), auditors: auditorsWithoutServer(old) }),
-    removedClients: excludedAfter(old),
-    parameters: limitsRetentions(old) ? parameters : withFullRetentions(parameters),
-  };
-}
-
-/** Whether an epoch's quota lowers its default retentions. */
-function limitsRetentions(epoch: Genesis): boolean {
-  const { storageLevel, featureLevel } = parametersOf(epoch);
-  return (storageLevel ?? featureLevel) >= LIMITED_RETENTIONS_LEVEL;
-}
-
-/** Names each retention that the quota would lower, so that the new cluster deletes nothing of the export. */
-function withFullRetentions(parameters: Partial<Parameters>): Partial<Parameters> {
-  const full = configuredLimits({ ...parameters, quotaBytes: undefined });
-  const lowered = configuredLimits(parameters);
-  const kinds = KINDS_IN_QUOTA.filter((kind) => lowered[kind] < full[kind]);
-  const kept = Object.fromEntries(kinds.map((kind) => [kind, full[kind]]));
-  return { ...parameters, ...quotaOf({ retention: { ...parameters.retention, ...kept } }) };
-}
-
-/**
- * The keys that the new cluster excludes if it admits anyone. Neither a removed key nor the gateway of a lost
- * machine may act under the name that it keeps.
- */
-function excludedAfter(old: Genesis): string[] | undefined {
-  const { names = {} } = old.admission;
-  const excluded = keysIn({ ...old, access: undefined }).filter(({ kind, key, isInForce }) =>
-    kind === "gateway" ? key in names : !isInForce,
-  );
-  return excluded.length === 0 ? undefined : keysOfKind(excluded, "client", "gateway");
-}
-
-/** The parameters that a restore fixes: the newest feature level, and those on which the state's content depends. */
-export function inheritedParameters(old: Genesis, isStore: boolean): Partial<Parameters> {
-  const { pipeline, clientsMax, eventsKept, eventBytesKept, clockTolerance, uncountedCollections } =
-    parametersOf(old);
-  const optional = Object.entries({ eventsKept, eventBytesKept, clockTolerance, uncountedCollections });
-  return {
-    pipeline,
-    clientsMax,
-    treeFrom: 0,
-    featureLevel: NEWEST_FEATURE_LEVEL,
-    ...(!isStore && { versionLevel: versionLevelOf(old.parameters) }),
-    ...Object.fromEntries(optional.filter(([, value]) => value !== undefined)),
-  };
-}
-
-/**
- * The admitted clients of the new cluster. The old gateways' keys are dropped, because they lie on the lost
- * machines. A gateway's key that an access rule still names is kept.
- */
-function admissionOf(old: Genesis, access: readonly GenesisAccessRule[] = []): ClusterPlan["admission"] {
-  const { admission } = old;
-  if (admission.type === "anyone") return "anyone";
-  const dropped = new Set(keysOfKind(keysIn(old), "gateway"));
-  for (const { clients } of access) for (const key of clients) dropped.delete(key);
-  return admission.clients.filter((key) => !dropped.has(key));
 }

@@ -2,6 +2,7 @@ import { present } from "@destiny/core/kernel/invariant";
 import { digestOfHex } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { makeSurvey } from "@destiny/testkit/node/drafts";
+import { exportOf } from "@destiny/testkit/node/exported-epoch";
 import { expect, test } from "vitest";
 import { type RestoredExport, termsAfter } from "./restore.ts";
 import { restoredKeyWarnings } from "./restored-keys.ts";
@@ -17,7 +18,7 @@ const listing = (...clients: string[]): Genesis => ({
   ...base,
   admission: { type: "list", clients: [...gateways, ...clients] },
 });
-const termsOf = (old: Genesis, later: Genesis) => termsAfter(old, {}, () => undefined, { later: [later] });
+const termsOf = (old: Genesis, later: Genesis) => termsAfter(exportOf(old, later), {}, () => undefined);
 
 function warningsOf(old: Genesis, admission: Genesis["admission"], issuers = new Map()): string {
   const later = { epochs: [], knownUntil: 0, newest: 0, absent: [] };

@@ -14,6 +14,7 @@ import {
   type PastKey,
 } from "@destiny/node/genesis/key-list";
 import type { RestoredExport } from "./restore.ts";
+import { doubtAboutKeys } from "./restore-decisions.ts";
 
 /** The most clients without an owner that one warning names. */
 const UNOWNED_SHOWN_MAX = 20;
@@ -62,7 +63,6 @@ export function restoredKeyWarnings(
       (name) =>
         `${quoteName(name)} counts as retired after the export, because client.json has none of its keys.`,
     ),
-    ...unusedHandover(from),
     ...laterChanges(from, past, restored),
     ...listed(
       "These keys of the export are left out, although no removal of them is known:",
@@ -127,25 +127,11 @@ function droppedKeys({ genesis }: RestoredExport, past: readonly PastKey[], rest
     .filter((each) => !isInForce(each) && !isExplained(each));
 }
 
-function unusedHandover({ later: { unused, knownUntil } }: RestoredExport): string[] {
-  if (unused === undefined) return [];
+function unknownChanges({ later, genesis }: RestoredExport): string[] {
+  const doubt = doubtAboutKeys(genesis, later);
+  if (doubt === undefined) return [];
   return [
-    `${unused.path} is not used, because ${unused.why}. Keys that were removed after epoch ${knownUntil} may be in force again.`,
-  ];
-}
-
-function unknownChanges({ later: { knownUntil, newest }, genesis }: RestoredExport): string[] {
-  const advice = "Remove again each key that was removed later: see destiny organisations list.";
-  if (newest === undefined)
-    return [`Changes after the export are unknown without --cluster and the newest client.json. ${advice}`];
-  const { epoch = 0 } = genesis;
-  if (newest < epoch)
-    return [`Changes after the export are unknown, because client.json is older than the export. ${advice}`];
-  if (newest === epoch) return [];
-  const settings = `The export has the access rules and the history's setting of epoch ${epoch}, and the cluster has changed since.`;
-  if (newest === knownUntil) return [settings];
-  return [
-    `${settings} Its client.json of epoch ${newest} does not show single clients, auditors or issuers. ${advice}`,
+    `Some changes after the export are unknown: ${doubt}. Repeat those that have removed a key, narrowed the access rules or closed the history.`,
   ];
 }
 
@@ -195,7 +181,7 @@ function sealingWarnings({ genesis }: RestoredExport, { sealingKeys = [] }: Gene
 
 /** Whoever has passed `client.json` on can have written a key of their own into it. */
 function unprovenSealingKeys({ genesis, later }: RestoredExport, restored: Genesis): string[] {
-  if ((later.newest ?? 0) <= later.knownUntil) return [];
+  if (later.newest <= later.knownUntil) return [];
   const isProven = forceTestOf(later.epochs.at(-2) ?? genesis);
   const isShown = forceTestOf(later.epochs.at(-1) ?? genesis);
   return listed(

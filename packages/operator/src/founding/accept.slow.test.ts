@@ -6,6 +6,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { readReplicaKey } from "@destiny/node/configuration/key-files";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { readServiceMemory } from "@destiny/node/configuration/service-memory";
+import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import { clusterOf, type Genesis, preambleOf } from "@destiny/node/genesis/genesis";
 import { treeIn } from "@destiny/node/host/export/stored-state";
 import { Store } from "@destiny/node/store/store";
@@ -236,10 +237,10 @@ test("a machine with an external signer never gets a signer's keys, and its next
 test("each founder verifies the export that the genesis begins with, and writes its own store", async () => {
   const old = await ExportBed.make({ name: "shop", parameters: { eventsKept: 77 } });
   onTestFinished(() => old.remove());
-  const fileOf = (content: Uint8Array): { file: string } => {
+  const fileOf = (content: Uint8Array) => {
     const file = bed.fresh();
     writeFileSync(file, content);
-    return { file };
+    return { file, cluster: describeCluster(old.genesis) };
   };
   const tree = treeOf(20);
   const otherTree = treeOf(21);

@@ -13,6 +13,7 @@ import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
 import { fitsList, withSeats } from "../changes/seats.ts";
+import type { InheritedPlan } from "../export/inherited-plan.ts";
 import type { RestoredExport } from "../export/restore.ts";
 import { openExport, termsAfter } from "../export/restore.ts";
 import { resolveAccessRules } from "../init/access-file.ts";
@@ -43,6 +44,8 @@ export interface AssemblyPlan extends ClusterTerms {
    * `restoreCluster`.
    */
   readonly from?: ExportChoice | undefined;
+  /** Whether the export's keys stay, although they may have been removed later. */
+  readonly keepKeys?: boolean | undefined;
 }
 
 /** A cluster whose public files were written. */
@@ -69,15 +72,12 @@ export async function assembleCluster(
   const founders = readFounders(plan.cards);
   await checkShareKeys(founders);
   const opened = plan.from && (await openExport(plan.from));
-  const terms =
-    opened &&
-    (await termsAfter(opened.from.genesis, plan, log, {
-      file: plan.from?.file,
-      later: opened.from.later.epochs,
-    }));
+  const chosen = { ...plan, ...choicesOnCards(founders) };
+  const terms = opened && (await termsAfter(opened.from, chosen, log, plan.from?.file));
+  const threshold = plan.threshold ?? (opened && thresholdAfter(opened.from, founders));
   const genesis = genesisOf(
     founders,
-    withOrganisations({ ...plan, ...terms }, founders, plan.issuers),
+    withOrganisations({ ...plan, ...terms, threshold }, founders, plan.issuers),
     opened?.at,
   );
   if (opened !== undefined) await verifyState(opened);
@@ -86,6 +86,21 @@ export async function assembleCluster(
   // The folder has no secret, and signers and replicas that run under other users read the genesis.
   if (isNew) chmodSync(directory, 0o755);
   return { directory, genesis, from: opened?.from };
+}
+
+/** What the cards say takes the place of the exported cluster's settings, as an option does. */
+function choicesOnCards(founders: Founders): InheritedPlan {
+  const administrators = { keys: administratorsIn(founders), threshold: 0 };
+  return { protocol: founders[0].protocol, replicas: founders.length, administrators };
+}
+
+/** The exported cluster's threshold, or a higher later one, if the cards have as many administrators. */
+function thresholdAfter({ genesis, later }: RestoredExport, founders: Founders): number | undefined {
+  const { length } = administratorsIn(founders);
+  const thresholds = [genesis, ...later.epochs.slice(-1)].flatMap(({ administrators }) =>
+    administrators?.keys.length === length ? administrators.threshold : [],
+  );
+  return thresholds.length === 0 ? undefined : Math.max(...thresholds);
 }
 
 function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | undefined): Genesis {
@@ -108,7 +123,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     start,
     replicas: [],
     service: service && { name: service.name, version: service.version },
-    programDigest: plan.pinProgram && plan.program ? pinnedDigestOf(plan.program) : undefined,
+    programDigest: plan.pinProgram !== false && plan.program ? pinnedDigestOf(plan.program) : undefined,
     administrators: administratorsFor(founders, faults, plan.threshold),
     schemes: emptySchemes(founders[0], faults),
     history: firstHistory(plan.history),

@@ -4,12 +4,8 @@ import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { Parameters } from "@destiny/core/parameters";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { isSameService } from "@destiny/runtime/program/program";
-import {
-  inheritedParameters,
-  type OpenedExport,
-  openExport,
-  type RestoreOptions,
-} from "../export/restore.ts";
+import { fixedParameters } from "../export/inherited-parameters.ts";
+import { type OpenedExport, openExport, type RestoreOptions } from "../export/restore.ts";
 
 /** The file of an export, and how to read it. */
 export type ExportChoice = Omit<RestoreOptions, "plan" | "log">;
@@ -41,17 +37,17 @@ export async function openFirstState(genesis: Genesis, choice: ExportChoice): Pr
         `with the digest ${start.state}. Take the export that destiny assemble was given`,
     );
   }
-  const changed = changedTerms(opened.from.genesis, genesis);
+  const changed = changedTerms(opened.from, genesis);
   if (changed.length === 0) return opened;
   throw new ConfigurationError(
     `this genesis differs from ${choice.file} in what the state depends on (${changed.join(", ")}): have it assembled again`,
   );
 }
 
-function changedTerms(old: Genesis, genesis: Genesis): string[] {
+function changedTerms({ genesis: old, epochs }: OpenedExport["from"], genesis: Genesis): string[] {
   const { service = KEY_VALUE } = genesis;
   const parameters = parametersOf(genesis);
-  const kept = Object.entries(inheritedParameters(old, isSameService(service, KEY_VALUE)));
+  const kept = Object.entries(fixedParameters(epochs, isSameService(service, KEY_VALUE)));
   return [
     ...(old.service === undefined || isSameService(old.service, service) ? [] : ["service"]),
     ...(isDeepStrictEqual(toPlainJson(old.founding), toPlainJson(genesis.founding)) ? [] : ["founding data"]),

@@ -9,14 +9,17 @@ export function pinnedDigestOf(program: string): string {
   return digestOfProgram(program, { execArgv: process.execArgv });
 }
 
+/** False if the genesis names the digest of another program. */
+export function isPinnedProgram({ programDigest }: Genesis, program: string): boolean {
+  if (programDigest === undefined || pinnedDigestOf(program) === programDigest) return true;
+  return hasDigest(traceProgram(program, { execArgv: process.execArgv }), programDigest);
+}
+
 /** Throws {@link ConfigurationError} if the genesis names the digest of another program. */
-export function checkPinnedProgram({ programDigest }: Genesis, program: string): void {
-  if (programDigest === undefined) return;
-  const digest = pinnedDigestOf(program);
-  if (digest === programDigest) return;
-  if (hasDigest(traceProgram(program, { execArgv: process.execArgv }), programDigest)) return;
+export function checkPinnedProgram(genesis: Genesis, program: string): void {
+  if (isPinnedProgram(genesis, program)) return;
   throw new ConfigurationError(
-    `the genesis names the program with the digest ${programDigest}, and ${program} has ${digest}: ` +
+    `the genesis names the program with the digest ${genesis.programDigest}, and ${program} has ${pinnedDigestOf(program)}: ` +
       "get the same files and packages as the other founders, or have the genesis assembled again. " +
       "A program that differs between platforms needs destiny assemble --no-pin-program",
   );

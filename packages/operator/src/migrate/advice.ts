@@ -77,13 +77,13 @@ function stepsWith(bridge: BridgeRelease, { epochs, causes, unknownRules }: Find
 
 function adviceForExport(findings: Findings, path: string): Advice {
   const { causes, epochs } = findings;
-  const restore = `destiny init --from ${path}${epochs.some(runsOwnService) ? " --program FILE" : ""}`;
+  const restore = `destiny init --from ${path} --cluster client.json${epochs.some(runsOwnService) ? " --program FILE" : ""}`;
   if (causes.length === 0) return { steps: [], remarks: [`To restore it, run ${restore}.`] };
   if (!has(causes, "collections")) {
     const edit =
       'Write rules: "0.7" into that version of the service, and test it, because calls now have a limit of work.';
     return {
-      steps: [edit, `Restore the export with that program: ${restore}. It needs no bridge.`],
+      steps: [edit, `Restore the export with that program: ${restore} --pin-program. It needs no bridge.`],
       remarks: [],
     };
   }
@@ -92,7 +92,7 @@ function adviceForExport(findings: Findings, path: string): Advice {
   return {
     steps: [
       ...(has(causes, "rules") ? [write] : []),
-      `Make a migrated cluster of the export: destiny migrate --from ${path} --out NEW ${optionsOf(bridgesOf(findings))} --program OLD${nextOptionOf(findings)}`,
+      `Make a migrated cluster of the export: destiny migrate --from ${path} --cluster client.json --out NEW ${optionsOf(bridgesOf(findings))} --program OLD${nextOptionOf(findings)}`,
     ],
     remarks: ["For other machines or another protocol, export that cluster, and restore its export."],
   };

@@ -15,6 +15,7 @@ import { bridgesFrom, packedNameOf } from "../bridge/releases.ts";
 import { ClusterMachines } from "../local/cluster-machines.ts";
 import { LocalCluster } from "../local/local-cluster.ts";
 import { awaitSameSlot } from "./await-replicas.ts";
+import { type BridgeRestore, restoreWithBridge } from "./bridge-restore.ts";
 import { checkSelfContained, copyCluster, isInside } from "./copy-cluster.ts";
 import { Crossing } from "./crossing.ts";
 import { examine, type Findings } from "./findings.ts";
@@ -35,8 +36,8 @@ export interface MigrationPlan {
   readonly next?: string | undefined;
   readonly keys: readonly string[];
   readonly clientKey?: string | undefined;
-  /** Further options of the `destiny init` that restores an export. */
-  readonly initOptions: readonly string[];
+  /** How an export is restored; undefined if `source` is a cluster's folder. */
+  readonly restore?: BridgeRestore | undefined;
   readonly log: (line: string) => void;
   readonly signal: AbortSignal;
 }
@@ -84,11 +85,16 @@ function epochOf({ epochs }: Findings): Genesis {
 }
 
 /** Returns the record of an earlier run, or that of a new copy. */
-async function checkFolders({ source, out }: MigrationPlan, { kind }: Findings): Promise<MigrationRecord> {
+async function checkFolders(
+  { source, out, restore }: MigrationPlan,
+  { kind }: Findings,
+): Promise<MigrationRecord> {
   if (kind !== "cluster" && kind !== "export")
     throw new ConfigurationError(
       `${source} is a ${kind}, which is not migrated by a copy: run destiny migrate --check ${source}`,
     );
+  if ((kind === "export") !== (restore !== undefined))
+    throw new ConfigurationError(`give ${source} to ${kind === "export" ? "--from" : "--dir"}`);
   if (kind === "cluster") await checkSelfContained(source);
   if (isInside(realPathOf(out), realpathSync(source)))
     throw new ConfigurationError(
@@ -181,41 +187,27 @@ async function makeCopy(
   found: Findings,
   { program, bridge, record }: Tools & { readonly record: MigrationRecord },
 ): Promise<void> {
-  const { source, out, log } = plan;
+  const { source, out, restore, log, signal } = plan;
   const draft = join(dirname(out), `.${basename(out)}.migrating`);
   mkdirSync(dirname(out), { recursive: true });
   rmSync(draft, { recursive: true, force: true });
   log(`${found.kind === "export" ? "restoring" : "copying"} ${source} to ${out}`);
   try {
-    if (found.kind === "export") await restore(plan, epochOf(found), { program, bridge, draft });
+    if (restore !== undefined)
+      await restoreWithBridge(present(bridge, "a bridge"), {
+        ...restore,
+        file: source,
+        program,
+        directory: draft,
+        log,
+        signal,
+      });
     else await copyCluster(source, draft);
     writeRecord(draft, record);
     renameDurably(draft, out);
   } finally {
     rmSync(draft, { recursive: true, force: true });
   }
-}
-
-/** The new cluster has the protocol and the size of the exported one. */
-async function restore(
-  { source, initOptions, log, signal }: MigrationPlan,
-  { protocol, replicas, parameters }: Genesis,
-  { program, bridge, draft }: Tools & { readonly draft: string },
-): Promise<void> {
-  const shape = [
-    "--protocol",
-    protocol,
-    "--replicas",
-    `${replicas.length}`,
-    "--slow",
-    `${parameters.slowReplicas}`,
-  ];
-  const service = program === undefined ? [] : ["--program", program];
-  const args = ["init", "--from", source, "--dir", draft, "--json", ...shape, ...service, ...initOptions];
-  const { status, stderr } = await present(bridge, "a bridge").run(args, signal);
-  if (status !== 0)
-    throw new ConfigurationError(`the bridge cannot restore ${source}: ${stderr.replace(/^destiny: /m, "")}`);
-  for (const line of stderr.split("\n")) if (line.startsWith("warning")) log(`  ${line}`);
 }
 
 function warnOfExternalSigners({ out, log }: MigrationPlan): void {

@@ -28,6 +28,7 @@ import {
   fromOption,
   keepEventsMibOption,
   keepEventsOption,
+  keepKeysOption,
   nameOption,
   originClusterOption,
   type TermsOptions,
@@ -72,12 +73,17 @@ export function assembleCommand(): Command {
     )
     .addOption(fromOption())
     .addOption(originClusterOption())
+    .addOption(keepKeysOption())
     .option(
       "--restored-at <time>",
       "with --from: the time of the restore that all have agreed on, in UTC, such as 2027-03-01T14:30Z (default: now)",
       utcTime,
     )
     .addOption(programOption())
+    .option(
+      "--pin-program",
+      "with --from: approve this program, although the exported cluster has approved another",
+    )
     .option(
       "--no-pin-program",
       "leave the program's digest out of the genesis, so that replicas may run other code",

@@ -44,6 +44,7 @@ import {
   fromOption,
   keepEventsMibOption,
   keepEventsOption,
+  keepKeysOption,
   nameOption,
   originClusterOption,
   type TermsOptions,
@@ -60,7 +61,7 @@ Examples:
   destiny init --dir cluster --program ledger.js     replicates a service of your own
   destiny init --dir cluster --program ledger.js --with founders.json --clients clients.txt
   destiny init --dir cluster --host-template 'replica-{i}.example.org' --base-port 7100
-  destiny init --from backup.destiny --cluster old/client.json --dir cluster     begins with the state of an export
+  destiny init --from backup.destiny --cluster old/client.json --dir cluster     restores an export, with its settings
 
 The genesis names the service of --program and its version: no replica starts with another. Each replica's folder remembers
 where the program is; on a machine that has it elsewhere, name it once with destiny start --program.
@@ -98,11 +99,13 @@ export function initCommand(): Command {
     .addOption(nameOption())
     .addOption(fromOption())
     .addOption(originClusterOption())
+    .addOption(keepKeysOption())
     .addOption(programOption())
     .option(
       "--pin-program",
       "name the program's digest in the genesis, so that no replica starts with other code",
     )
+    .option("--no-pin-program", "with --from: do not name the digest, although the exported cluster did")
     .addOption(withOption())
     .addOption(clientsOption())
     .addOption(anyoneOption())
@@ -166,8 +169,6 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
   if (genesis.programDigest !== undefined)
     printLine(`\nReplicas start only with the program that has the digest ${genesis.programDigest}.`);
-  else if (options.pinProgram)
-    note("warning: the program is not pinned, because the export's feature level is below 4");
   const grants = describeGrants(genesis, options);
   if (grants !== "") printLine(`\n${grants}`);
 }

@@ -2,15 +2,20 @@ import { resolve } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { runsOwnService } from "@destiny/node/genesis/older-data";
+import { readClientsFile } from "@destiny/operator/init/clients-file";
 import { adviceFor } from "@destiny/operator/migrate/advice";
+import type { BridgeRestore } from "@destiny/operator/migrate/bridge-restore";
 import { PendingChangeError } from "@destiny/operator/migrate/crossing";
 import { examine, type Findings } from "@destiny/operator/migrate/findings";
 import { migrate } from "@destiny/operator/migrate/migrate";
 import { describeService } from "@destiny/runtime/program/program";
 import { Command, Option } from "commander";
+import { readAdministrators, thresholdOption } from "../../change/administrators.ts";
+import { readExportedCluster } from "../../export/init-from.ts";
 import { bridgeNodeOption, bridgeOption } from "../../options/bridge-options.ts";
 import { jsonOption, portOption, repeated } from "../../options/options.ts";
-import { shellWord } from "../../output/command-name.ts";
+import { keepKeysOption } from "../../options/terms-options.ts";
+import { asTyped, shellWord } from "../../output/command-name.ts";
 import { EXIT, UsageError } from "../../output/failure.ts";
 import { interruption } from "../../output/interruption.ts";
 import { invocation } from "../../output/invocation.ts";
@@ -22,7 +27,7 @@ Examples:
   destiny migrate --check cluster                  also a replica's folder, an export, a history or a mirror
   destiny migrate --dir old --out new --bridge BRIDGE.tgz
   destiny migrate --dir old --out new --bridge BRIDGE.tgz --program old/shop.ts --next shop.ts
-  destiny migrate --from backup.destiny --out new --bridge BRIDGE.tgz --program old/shop.ts --next shop.ts
+  destiny migrate --from backup.destiny --cluster old/client.json --out new --bridge BRIDGE.tgz --program old/shop.ts --next shop.ts
 
 The bridge is an earlier release, which still executes older data. A packed bridge is installed with npm into ~/.cache/destiny.
 
@@ -43,6 +48,10 @@ interface MigrateOptions {
   readonly key?: readonly string[];
   readonly clientKey?: string;
   readonly cluster?: string;
+  readonly keepKeys?: true;
+  readonly clients?: string;
+  readonly admins?: readonly string[];
+  readonly threshold?: number;
   readonly basePort?: number;
   readonly json?: true;
 }
@@ -81,10 +90,24 @@ export function migrateCommand(): Command {
       "key of a client that may submit (default: client.key in the cluster's folder)",
     )
     .addOption(
-      new Option("--cluster <file>", "with --from: the newest client.json of the exported cluster").conflicts(
+      new Option(
+        "--cluster <file>",
+        "needed with --from: the newest client.json of the exported cluster",
+      ).conflicts("dir"),
+    )
+    .addOption(keepKeysOption().conflicts("dir"))
+    .addOption(
+      new Option("--clients <file>", "with --from: the clients, in place of those of the export").conflicts(
         "dir",
       ),
     )
+    .addOption(
+      new Option(
+        "--admins <ids...>",
+        "with --from: the administrators' ids, or files that list them",
+      ).conflicts("dir"),
+    )
+    .addOption(thresholdOption().conflicts("dir"))
     .addOption(
       portOption("--base-port <port>", "with --from: the first port of the new cluster").conflicts("dir"),
     )
@@ -117,10 +140,16 @@ async function check(path: string, { program, json }: MigrateOptions): Promise<v
   const service = runsOwnService(epoch) ? ` with ${describeService(epoch.service ?? null)}` : "";
   const subject = `${path} is ${kind === "export" ? "an" : "a"} ${kind} of feature level ${featureLevel}${service}.`;
   printLine([subject, ...verdictOf(findings, isReady)].map(printable).join("\n"));
-  // `printLine` would turn the bridge's commands into those of this version.
-  const list = steps.map((step, at) => `${at + 1}. ${printable(step)}\n`).join("");
-  if (list !== "") invocation().stdout.write(`\n${list}`);
+  if (steps.length > 0) printSteps(steps, findings);
   for (const remark of remarks) printLine(`\n${printable(remark)}`);
+}
+
+function printSteps(steps: readonly string[], { kind, causes }: Findings): void {
+  const list = steps.map((step, at) => `${at + 1}. ${printable(step)}\n`).join("");
+  // npx also finds an installed bridge, and the path of this program does not.
+  const hasBridgeCommands = (kind === "cluster" || kind === "replica") && causes.length > 0;
+  const isByPath = asTyped("destiny up").startsWith("node ");
+  invocation().stdout.write(`\n${hasBridgeCommands && isByPath ? list : asTyped(list)}`);
 }
 
 function verdictOf({ causes, unknownRules }: Findings, isReady: boolean): string[] {
@@ -137,7 +166,7 @@ function verdictOf({ causes, unknownRules }: Findings, isReady: boolean): string
 }
 
 async function run(options: MigrateOptions): Promise<void> {
-  const { dir, from, out, cluster, basePort } = options;
+  const { dir, from, out } = options;
   const source = dir ?? from;
   if (source === undefined || out === undefined)
     throw new UsageError("give --check PATH, or --out FOLDER with either --dir FOLDER or --from EXPORT");
@@ -151,10 +180,7 @@ async function run(options: MigrateOptions): Promise<void> {
     next: absolute(options.next),
     keys: options.key?.map((key) => resolve(key)) ?? [],
     clientKey: absolute(options.clientKey),
-    initOptions: [
-      ...(cluster === undefined ? [] : ["--cluster", cluster]),
-      ...(basePort === undefined ? [] : ["--base-port", `${basePort}`]),
-    ],
+    restore: from === undefined ? undefined : restoreOf(options),
     log: note,
     signal: interruption(),
   }).catch((error) => explainPending(error, out));
@@ -171,6 +197,26 @@ async function run(options: MigrateOptions): Promise<void> {
       ? "The cluster has a new identity and new keys: give its client.json to all clients."
       : `Never start ${dir} again, because its replicas have the same keys.`,
   );
+}
+
+function restoreOf({
+  cluster,
+  clients,
+  basePort,
+  keepKeys,
+  admins = [],
+  threshold,
+}: MigrateOptions): BridgeRestore {
+  const named = Object.entries({ "--cluster": cluster, "--clients": clients, "--base-port": basePort });
+  return {
+    ...readExportedCluster(cluster),
+    chosen: {
+      keepKeys,
+      admission: clients === undefined ? undefined : readClientsFile(clients, note),
+      administrators: readAdministrators(admins, threshold),
+    },
+    initOptions: named.flatMap(([flag, value]) => (value === undefined ? [] : [flag, `${value}`])),
+  };
 }
 
 /** Shows the bridge's commands with which the user decides on a pending change. */
