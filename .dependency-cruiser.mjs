@@ -179,6 +179,20 @@ export default {
       to: { pathNot: CORE },
     },
     {
+      name: "comparison-protocols-are-pure",
+      comment: "The comparison protocols import only the core, so any driver can run them.",
+      severity: "error",
+      from: { path: "^lab/protocols/src/", pathNot: TESTS },
+      to: { pathNot: [CORE, "^lab/protocols/src/"] },
+    },
+    {
+      name: "comparison-protocols-are-strangers",
+      comment: "A comparison protocol imports no other, except the ordering of one primary; what two share is shared/.",
+      severity: "error",
+      from: { path: "^lab/protocols/src/(?!own/)([^/]+)/", pathNot: TESTS },
+      to: { path: "^lab/protocols/src/", pathNot: "^lab/protocols/src/($1|shared|single)/" },
+    },
+    {
       name: "replica-loads-no-operator",
       comment: "destiny start and serve() become the replica, which loads none of the operator's tools.",
       severity: "error",
@@ -199,9 +213,13 @@ export default {
     },
     {
       name: "product-without-the-lab",
-      comment: "Of the product, only the table of commands and destiny/lab import the laboratory.",
+      comment:
+        "Of the product, only the table of commands, the loader of protocols and destiny/lab import the laboratory.",
       severity: "error",
-      from: { path: "^packages/", pathNot: [TESTS, "^packages/(cli/src/program|destiny/src/lab)(/|\\.ts$)"] },
+      from: {
+        path: "^packages/",
+        pathNot: [TESTS, "^packages/(cli/src/program|node/src/protocols|destiny/src/lab)(/|\\.ts$)"],
+      },
       to: { path: "^(lab|packages/destiny/src/lab)(/|\\.ts$)" },
     },
     {

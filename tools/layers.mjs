@@ -2,6 +2,7 @@
 
 const BELOW_DESTINY = [
   "core",
+  "protocols",
   "system",
   "signer",
   "crypto",
@@ -14,15 +15,16 @@ const BELOW_DESTINY = [
 
 /** A package's sources may import these workspaces and no other. */
 export const packageMayImport = {
+  protocols: ["core"],
   system: ["core"],
   signer: ["core", "system"],
   crypto: ["core", "system", "signer"],
   client: ["core", "system", "signer", "crypto"],
   gateway: ["core", "system", "signer", "crypto", "client"],
-  simulator: ["core", "system", "signer", "crypto"],
-  check: ["core", "system", "signer", "crypto", "client", "gateway", "simulator"],
+  simulator: ["core", "protocols", "system", "signer", "crypto"],
+  check: ["core", "protocols", "system", "signer", "crypto", "client", "gateway", "simulator"],
   runtime: ["core", "system", "crypto"],
-  node: ["core", "system", "signer", "crypto", "client", "gateway", "runtime"],
+  node: ["core", "protocols", "system", "signer", "crypto", "client", "gateway", "runtime"],
   operator: ["core", "system", "signer", "crypto", "client", "gateway", "runtime", "node"],
   page: ["core", "gateway", "runtime", "node"],
   viewer: ["simulator"],

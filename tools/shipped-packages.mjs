@@ -4,6 +4,7 @@ import { join } from "node:path";
 /** The workspaces that the package `destiny` contains. */
 export const SHIPPED = [
   "core",
+  "protocols",
   "system",
   "signer",
   "crypto",

@@ -5,7 +5,7 @@
 //
 // Run: npm run bench -- sim [protocol] [replicas] [batches per second] [virtual
 // seconds] [aggregated]
-import { findProtocol } from "@destiny/core/catalogue";
+
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -16,6 +16,7 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/interface/
 import type { Service } from "@destiny/core/service/interface/service";
 import { Request } from "@destiny/core/wire/clients/request";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { World } from "@destiny/simulator/cluster/world";
 import { Occurrence } from "@destiny/simulator/engine/engine";
 import { Links } from "@destiny/simulator/network/links";
@@ -104,7 +105,7 @@ interface Scene {
 }
 
 function createWorld({ name, faults, traffic, replicas, aggregated }: Scene): World {
-  const protocol = present(findProtocol(name), `a protocol of the name ${name}`);
+  const protocol = present(loadedProtocol(name), `a protocol of the name ${name}`);
   const { n } = faults;
   const parameters = parametersFor(n);
   return new World({
@@ -152,7 +153,7 @@ function run(
   { rate, seconds }: { rate: number; seconds: number },
   aggregated: boolean,
 ): void {
-  const faults = present(findProtocol(name), `a protocol of the name ${name}`).faults(n);
+  const faults = present(loadedProtocol(name), `a protocol of the name ${name}`).faults(n);
   const traffic = new Traffic(n);
   const replicas: Replica[] = [];
   const before = { cpu: processorSeconds(), heap: process.memoryUsage().heapUsed };

@@ -1,6 +1,6 @@
 import { playNamed } from "@destiny/check/campaign/play-named";
 import type { NamedSubject } from "@destiny/check/campaign/subject";
-import { CATALOGUE } from "@destiny/core/catalogue";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { argumentsOf, CAMPAIGNS, subjectsOf } from "./campaigns.ts";
 import { PRODUCT_PROTOCOLS } from "./test-scope.ts";
@@ -9,7 +9,7 @@ import { PRODUCT_PROTOCOLS } from "./test-scope.ts";
 const SEEDS = [1001, 1002, 1003];
 
 /** All campaigns of the product's protocols, and the first campaign of each other protocol. */
-const RUNS = CATALOGUE.flatMap((protocol) => {
+const RUNS = ALL_PROTOCOLS.flatMap((protocol) => {
   const subjects = subjectsOf(protocol).slice(0, PRODUCT_PROTOCOLS.includes(protocol) ? undefined : 1);
   return subjects.flatMap((subject) => SEEDS.map((seed) => runOf(subject, seed)));
 });

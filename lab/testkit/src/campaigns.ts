@@ -1,6 +1,7 @@
 // The campaigns of random simulations. CI plays fixed seeds of them, and the soak draws new ones.
 import type { NamedSubject } from "@destiny/check/campaign/subject";
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { PRODUCT_PROTOCOLS } from "./test-scope.ts";
 
 type Variant = Partial<Omit<NamedSubject, "protocol">>;
@@ -43,4 +44,4 @@ export function argumentsOf({ protocol, n, slow, ...options }: NamedSubject): st
 }
 
 /** All campaigns, each as the arguments of `destiny check` without `--seeds`. */
-export const CAMPAIGNS: readonly (readonly string[])[] = CATALOGUE.flatMap(subjectsOf).map(argumentsOf);
+export const CAMPAIGNS: readonly (readonly string[])[] = ALL_PROTOCOLS.flatMap(subjectsOf).map(argumentsOf);

@@ -1,4 +1,3 @@
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
@@ -18,6 +17,7 @@ import { ReadAsk, ReadFollow, ReadShare, subjectOf } from "@destiny/core/wire/cl
 import { type Message, MessageKind, NOTHING } from "@destiny/core/wire/peers/messages";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { expect, test, vi } from "vitest";
 import { commandOf, Ledger } from "./cluster.ts";
@@ -50,7 +50,7 @@ class Scene {
   readonly sent: Parcel[] = [];
 
   constructor(name = "destiny", options: Partial<SimulationOptions<Emitter>> = {}) {
-    const protocol = present(findProtocol(name), "a protocol");
+    const protocol = present(loadedProtocol(name), "a protocol");
     const n = protocol.faults(3).f > 0 ? 3 : 4;
     this.simulation = new Simulation({
       protocol,
@@ -128,15 +128,18 @@ const page = (after: number, last: number): EventQuestion => ({
 });
 const numbered = (count: number): string[] => Array.from({ length: count }, (_, index) => `${index + 1}`);
 
-test.each(CATALOGUE.map(({ name }) => name))("%s certifies events, but none of a failed command", (name) => {
-  const scene = new Scene(name);
-  const waiting = scene.read(1, 0);
-  scene.emit("a", "throw", "b");
-  scene.world.run(100 * MILLI);
-  expect(scene.told(waiting)).toEqual(["a", "b"]);
-  expect(scene.readNow(2, 1)).toEqual(["b"]);
-  expect(scene.world.reports).toEqual([]);
-});
+test.each(ALL_PROTOCOLS.map(({ name }) => name))(
+  "%s certifies events, but none of a failed command",
+  (name) => {
+    const scene = new Scene(name);
+    const waiting = scene.read(1, 0);
+    scene.emit("a", "throw", "b");
+    scene.world.run(100 * MILLI);
+    expect(scene.told(waiting)).toEqual(["a", "b"]);
+    expect(scene.readNow(2, 1)).toEqual(["b"]);
+    expect(scene.world.reports).toEqual([]);
+  },
+);
 
 test("reads write no slot and no record, and leave no timer behind", () => {
   const scene = new Scene();

@@ -1,4 +1,3 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import type { InstanceId, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Parameters } from "@destiny/core/parameters";
@@ -9,6 +8,7 @@ import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Writer } from "@destiny/core/wire/writer";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import type { Report } from "@destiny/simulator/cluster/world";
 import type { SimulatedClient, Submission } from "./simulated-client.ts";
 import { Simulation, type SimulationOptions } from "./simulation.ts";
@@ -26,7 +26,7 @@ export class Cluster extends Simulation<Ledger> {
   readonly #clients = new Map<ReplicaId, SimulatedClient>();
 
   private constructor(name: string, options: ClusterOptions) {
-    const protocol = present(findProtocol(name), `a protocol of this name, ${name}`);
+    const protocol = present(loadedProtocol(name), `a protocol of this name, ${name}`);
     const parameters = { ...QUIET, ...options.parameters };
     super({ ...options, parameters, protocol, service: () => new Ledger() });
     this.recordLetters();

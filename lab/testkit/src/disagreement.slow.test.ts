@@ -1,10 +1,11 @@
 import { crc32 } from "node:zlib";
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import type { Parameters } from "@destiny/core/parameters";
 import { Disagreement } from "@destiny/core/replica/base/disagreement";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { ExecutedCalls } from "@destiny/core/replica/replies/result-comparison";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import type { ReplicaParts } from "@destiny/simulator/cluster/replica-cluster";
 import { expect, test } from "vitest";
 import { commandOf, Ledger } from "./cluster.ts";
@@ -48,7 +49,7 @@ function run(protocol: Protocol, parameters: Partial<Parameters>, commands: stri
   throw new Error("no replica has stopped");
 }
 
-test.each(CATALOGUE)(
+test.each(ALL_PROTOCOLS)(
   "$name: a replica with another result stops, and knows the first such call",
   (protocol) => {
     for (const replies of ["plain", "proven"] as const) {

@@ -6,7 +6,7 @@ import {
   DispelVotes,
   ONE,
   ZERO,
-} from "@destiny/core/ordering/dispel/messages";
+} from "@destiny/protocols/dispel/messages";
 import { describe, expect, test } from "vitest";
 import { Cluster } from "./cluster.ts";
 

@@ -1,4 +1,4 @@
-import { DispelKind, DispelVotes } from "@destiny/core/ordering/dispel/messages";
+import { DispelKind, DispelVotes } from "@destiny/protocols/dispel/messages";
 import { describe, expect, test } from "vitest";
 import { expectClientMoves, serve } from "./all-coordinators.ts";
 import { Cluster } from "./cluster.ts";

@@ -1,5 +1,5 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { defaultParameters } from "@destiny/core/parameters";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { describe, expect, test } from "vitest";
 import { Cluster, placesIn } from "./cluster.ts";
 
@@ -65,7 +65,7 @@ const proofs = (n: number, proven: boolean): Counts => (proven ? { ExecSig: n - 
 
 test("every protocol of the catalogue is here", () => {
   const here = [...SINGLE, ...DECENTRALIZED, ...OTHERS].map(({ name }) => name);
-  expect(here.sort()).toEqual(CATALOGUE.map(({ name }) => name).sort());
+  expect(here.sort()).toEqual(ALL_PROTOCOLS.map(({ name }) => name).sort());
 });
 
 describe.each(SINGLE)("$name", ({ name, sizes, proven, slot }) => {

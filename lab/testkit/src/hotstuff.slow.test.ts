@@ -1,6 +1,6 @@
-import { HotStuffBlock, HotStuffKind, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/messages";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { CheckpointSig } from "@destiny/core/wire/peers/progress";
+import { HotStuffBlock, HotStuffKind, HotStuffTimeout } from "@destiny/protocols/hotstuff/messages";
 import { describe, expect, test } from "vitest";
 import { expectCatchUp, expectClientMoves, expectOneOrder, serve } from "./all-coordinators.ts";
 import { Cluster, commandOf } from "./cluster.ts";

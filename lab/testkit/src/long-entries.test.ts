@@ -1,8 +1,8 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { newClusterParameters } from "@destiny/core/parameters";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { FixedDelays } from "@destiny/simulator/machine/fixed-delays";
 import { describe, expect, test } from "vitest";
 import { commandOf, Ledger } from "./cluster.ts";
@@ -42,7 +42,7 @@ function start(protocol: string, callMillis: readonly number[], lag: () => numbe
   };
   const delays = { verifyMicros: 50, certifyMicros: 50, combineMicros: 50 };
   const options = {
-    protocol: present(findProtocol(protocol), "a protocol"),
+    protocol: present(loadedProtocol(protocol), "a protocol"),
     n,
     seed: 1,
     mesh: { rates: [] },

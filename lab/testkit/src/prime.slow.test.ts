@@ -1,8 +1,8 @@
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { COMPOSITION } from "@destiny/core/ordering/orderer";
-import { PrimeKind, PrimePull, PrimeSummary, summaryClaim } from "@destiny/core/ordering/prime/messages";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { PrimeKind, PrimePull, PrimeSummary, summaryClaim } from "@destiny/protocols/prime/messages";
 import { uniformLatency } from "@destiny/simulator/network/latency";
 import { assert, describe, expect, test } from "vitest";
 import { expectClientMoves, expectOneOrder, serve } from "./all-coordinators.ts";

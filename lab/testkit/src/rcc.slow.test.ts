@@ -1,4 +1,3 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -7,6 +6,7 @@ import { defaultParameters } from "@destiny/core/parameters";
 import { COMMON_MESSAGES } from "@destiny/core/wire/peers/common-messages";
 import { mergeTables } from "@destiny/core/wire/peers/message-table";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { describe, expect, test } from "vitest";
 import { expectOneOrder, serve } from "./all-coordinators.ts";
@@ -78,7 +78,7 @@ describe.each(PROTOCOLS)("%s", (name) => {
         .status()
         .instances.filter(({ instance }) => instance === crashed);
       expect(instance?.primary).toBe(crashed);
-      const { messages } = present(findProtocol(name), "a protocol").ordering;
+      const { messages } = present(loadedProtocol(name), "a protocol").ordering;
       const declared = mergeTables(COMMON_MESSAGES, messages);
       expect(cluster.sent.filter(({ message }) => declared[message.kind] === undefined)).toEqual([]);
     },

@@ -2,7 +2,8 @@
  * Which seeds and protocols the tests of simulations cover. CI sets no variable, so a commit runs the same
  * tests on every machine. The soak sets `DESTINY_TEST_SEED` and `DESTINY_TEST_PROTOCOL`.
  */
-import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 
 /** The seeds and protocols of one run. */
 export interface TestScope {
@@ -12,7 +13,7 @@ export interface TestScope {
 }
 
 /** The protocols that are meant for production. The others exist for comparison. */
-export const PRODUCT_PROTOCOLS: readonly Protocol[] = CATALOGUE.filter(({ name }) =>
+export const PRODUCT_PROTOCOLS: readonly Protocol[] = ALL_PROTOCOLS.filter(({ name }) =>
   ["destiny", "dqpbft"].includes(name),
 );
 
@@ -21,7 +22,7 @@ export function scopeOf(env: NodeJS.ProcessEnv): TestScope {
   const { DESTINY_TEST_SEED: seed, DESTINY_TEST_PROTOCOL: name } = env;
   if (seed !== undefined && !/^\d{1,15}$/.test(seed))
     throw new Error(`DESTINY_TEST_SEED must be a whole number, not "${seed}"`);
-  const named = name === undefined ? undefined : findProtocol(name);
+  const named = name === undefined ? undefined : loadedProtocol(name);
   if (name !== undefined && named === undefined)
     throw new Error(`DESTINY_TEST_PROTOCOL must name a protocol of the catalogue, not "${name}"`);
   return {

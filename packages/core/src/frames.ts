@@ -1,4 +1,4 @@
-import { CATALOGUE } from "./catalogue.ts";
+import { LOADED_PROTOCOLS } from "./catalogue.ts";
 import type { InstanceId } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
 import { LIMITS } from "./wire/limits.ts";
@@ -16,7 +16,7 @@ const states: MessageKind[] = [];
 
 /**
  * All message types, indexed by kind. The table is an array because it is consulted for every message. It
- * grows when a user's protocol is loaded, so nothing may be derived from it while modules load.
+ * grows when a protocol is loaded, so nothing may be derived from it while modules load.
  */
 export const MESSAGES: readonly (MessageEntry | undefined)[] = entries;
 
@@ -57,7 +57,8 @@ export function addMessages(table: MessageTable): void {
   states.splice(0, states.length, ...kept("state"));
 }
 
-addMessages(mergeTables(COMMON_MESSAGES, ...CATALOGUE.map(({ ordering }) => ordering.messages)));
+addMessages(COMMON_MESSAGES);
+for (const { ordering } of LOADED_PROTOCOLS.values()) addMessages(ordering.messages);
 
 /** The content of a frame: a message and the instance to which it is addressed. */
 export interface Frame {

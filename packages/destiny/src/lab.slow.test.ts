@@ -1,7 +1,7 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
-import { SERVED_KINDS, STATE_KINDS } from "@destiny/core/frames";
 import { COMMON_MESSAGES } from "@destiny/core/wire/peers/common-messages";
 import { openProfile } from "@destiny/experiments/profiles/open-profile";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
+import { SERVED_KINDS, STATE_KINDS } from "@destiny/protocols/frames";
 import { priceList } from "@destiny/simulator/machine/tariff";
 import { expect, test } from "vitest";
 import {
@@ -34,7 +34,7 @@ function withMessages(messages: object): AgreementProtocol {
 }
 
 test("no built-in message has a number of the users", () => {
-  const tables = [COMMON_MESSAGES, ...CATALOGUE.map(({ ordering }) => ordering.messages)];
+  const tables = [COMMON_MESSAGES, ...ALL_PROTOCOLS.map(({ ordering }) => ordering.messages)];
   const kinds = tables.flatMap((table) => Object.keys(table).map(Number));
   expect(Math.max(...kinds)).toBeLessThan(OWN_MESSAGE_KINDS.first);
 });

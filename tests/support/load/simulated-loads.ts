@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
@@ -11,6 +10,7 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { lineInRealm, placeInRealm } from "@destiny/runtime/placement/placement";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { modulesOf } from "@destiny/runtime/upgrades/approval/program-files";
@@ -85,7 +85,7 @@ export class SimulatedLoad {
   constructor(load: Load) {
     this.#load = load;
     this.#cluster = new Simulation({
-      protocol: present(findProtocol("dqpbft"), "the protocol dqpbft"),
+      protocol: present(loadedProtocol("dqpbft"), "the protocol dqpbft"),
       n: REPLICAS,
       seed: 1,
       parameters: newClusterParameters(REPLICAS),

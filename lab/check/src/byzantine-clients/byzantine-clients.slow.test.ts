@@ -1,5 +1,5 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { TESTED_PROTOCOLS, testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
@@ -11,7 +11,7 @@ import { CLIENT_BEHAVIOUR_NAMES } from "./catalogue.ts";
 const SEEDS = testSeeds([1]);
 
 function play(name: string, behaviour: string, seed: number): RunResult {
-  const subject: Subject = { protocol: present(findProtocol(name), "a protocol"), n: 4 };
+  const subject: Subject = { protocol: present(loadedProtocol(name), "a protocol"), n: 4 };
   const plan = planOf(subject, seed);
   const decisions: Decision[] = [
     ...plan.decisions.filter(({ kind }) => kind === "command"),

@@ -1,5 +1,5 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { isTested, seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf, playPlan } from "../campaign/subject.ts";
@@ -9,7 +9,7 @@ import { BEHAVIOUR_NAMES } from "./catalogue.ts";
 /** Every protocol meets these behaviours in every run. The tested protocols meet all. */
 const BASIC = ["silent", "forger", "equivocator"];
 
-const CASES = CATALOGUE.flatMap((protocol) =>
+const CASES = ALL_PROTOCOLS.flatMap((protocol) =>
   (isTested(protocol.name) ? BEHAVIOUR_NAMES : BASIC).map((behaviour) => ({ protocol, behaviour })),
 );
 const SEEDS = seedsFrom(1, BEHAVIOUR_NAMES.length);

@@ -1,8 +1,8 @@
-import { SbftShare } from "@destiny/core/agreement/sbft/messages";
 import type { InstanceId } from "@destiny/core/kernel/ids";
 import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";
 import { Status } from "@destiny/core/wire/peers/progress";
+import { SbftShare } from "@destiny/protocols/sbft/messages";
 import {
   type Behaviour,
   type BehaviourFactory,

@@ -1,4 +1,7 @@
-import { SbftShare } from "@destiny/core/agreement/sbft/messages";
+import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
+import { type Certificate, type Message, Proposal, Vote } from "@destiny/core/wire/peers/messages";
+import { Value } from "@destiny/core/wire/value";
+import { digestOf } from "@destiny/crypto/hash/sha256";
 import {
   BOTH,
   DispelBatch,
@@ -6,13 +9,10 @@ import {
   DispelVotes,
   ONE,
   ZERO,
-} from "@destiny/core/ordering/dispel/messages";
-import { HotStuffBlock, HotStuffTimeout } from "@destiny/core/ordering/hotstuff/messages";
-import { PrimeAcks, PrimeBatch } from "@destiny/core/ordering/prime/messages";
-import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
-import { type Certificate, type Message, Proposal, Vote } from "@destiny/core/wire/peers/messages";
-import { Value } from "@destiny/core/wire/value";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+} from "@destiny/protocols/dispel/messages";
+import { HotStuffBlock, HotStuffTimeout } from "@destiny/protocols/hotstuff/messages";
+import { PrimeAcks, PrimeBatch } from "@destiny/protocols/prime/messages";
+import { SbftShare } from "@destiny/protocols/sbft/messages";
 import { valueHash } from "@destiny/simulator/trust/value-hash";
 import { type Behaviour, type Powers, someOthers, toEach } from "./behaviour.ts";
 

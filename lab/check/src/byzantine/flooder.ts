@@ -1,9 +1,9 @@
-import { MESSAGES } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { VOTE } from "@destiny/core/wire/peers/common-codecs";
 import { ExecSig, type Message, Pull, Vote } from "@destiny/core/wire/peers/messages";
 import { CheckpointSig, Status } from "@destiny/core/wire/peers/progress";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Behaviour, Powers } from "./behaviour.ts";
 
 const PERIOD = 50_000;

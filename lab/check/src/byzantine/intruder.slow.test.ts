@@ -1,11 +1,11 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { isTested } from "@destiny/testkit/test-scope";
 import { describe, expect, test } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
 import type { RunResult } from "../run/run.ts";
 
-const HYBRID = CATALOGUE.filter((protocol) => protocol.faults(3, 0).kind === "hybrid");
+const HYBRID = ALL_PROTOCOLS.filter((protocol) => protocol.faults(3, 0).kind === "hybrid");
 const PROTOCOLS = HYBRID.filter(({ name }) => name === "destiny" || isTested(name));
 const SEED = 5;
 

@@ -1,9 +1,9 @@
-import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { InstanceId } from "@destiny/core/kernel/ids";
 import type { Random } from "@destiny/core/kernel/random";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import { valueHash } from "@destiny/simulator/trust/value-hash";
 
 type Fields = Record<string, unknown>;

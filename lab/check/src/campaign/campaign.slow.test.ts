@@ -1,20 +1,20 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { playSeeds } from "./campaign.ts";
 import { replay } from "./replay.ts";
 import { playSeed, type Subject } from "./subject.ts";
 
 test("one seed, one run", () => {
-  const subject = { protocol: present(findProtocol("destiny"), "a protocol"), n: 3 };
+  const subject = { protocol: present(loadedProtocol("destiny"), "a protocol"), n: 3 };
   const hashes = [7, 7, 8].map((seed) => playSeed(subject, seed).traceHash);
   expect(hashes[0]).toBe(hashes[1]);
   expect(hashes[0]).not.toBe(hashes[2]);
 });
 
 test("the canary: a protocol that lets one replica forget an entry now and then is caught, and the seed shrunk", () => {
-  const protocol = present(findProtocol("single-linear-hybster"), "a protocol");
+  const protocol = present(loadedProtocol("single-linear-hybster"), "a protocol");
   const subject: Subject = { protocol: { ...protocol, ordering: forgetful(protocol.ordering) }, n: 5 };
   const { failures } = playSeeds(subject, { first: 1, last: 2 });
   const [first] = failures;

@@ -1,6 +1,7 @@
-import { findProtocol, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { BEHAVIOUR_NAMES } from "../byzantine/catalogue.ts";
 import { CLIENT_BEHAVIOUR_NAMES } from "../byzantine-clients/catalogue.ts";
 import { runWithChanges } from "../epochs/run-with-changes.ts";
@@ -65,7 +66,7 @@ export interface NamedSubject
 
 /** The subject for a protocol's name: the unchanged protocol, with all kinds of fault. */
 export function subjectOf({ protocol, ...others }: NamedSubject): Subject {
-  return { ...others, protocol: present(findProtocol(protocol), "a protocol of this name") };
+  return { ...others, protocol: present(loadedProtocol(protocol), "a protocol of this name") };
 }
 
 /** The result of one seed. It includes the plan only after a violation. */

@@ -1,4 +1,4 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { PRODUCT_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { playSeed } from "./subject.ts";
@@ -11,7 +11,7 @@ const LARGER = 7;
  * as they are leaves these hashes as they are. A change to a protocol writes them anew with Vitest's
  * `--update`, and its commit says why.
  */
-test.each(CATALOGUE)(
+test.each(ALL_PROTOCOLS)(
   "$name: no oracle finds a violation, and the same seeds give the pinned traces",
   async (protocol) => {
     const lines: string[] = [];

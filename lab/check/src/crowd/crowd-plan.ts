@@ -1,6 +1,6 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { BYTES_PER_MEGABIT } from "../links/simulate-links.ts";
 
 /** A higher load; no message passes between replicas; replica 0 ends for good; all replicas are down. */
@@ -87,6 +87,6 @@ export function faultyOf({
   replicas,
   trigger,
 }: Pick<CrowdPlan, "protocol" | "replicas" | "trigger">): number[] {
-  const { f } = present(findProtocol(protocol), "a protocol of the catalogue").faults(replicas, 0);
+  const { f } = present(loadedProtocol(protocol), "a protocol of the catalogue").faults(replicas, 0);
   return Array.from({ length: f }, (_, replica) => replica).slice(trigger === "kill" ? 1 : 0);
 }

@@ -1,11 +1,11 @@
 import type { Calls } from "@destiny/client/calls/calls";
 import { CONNECT_DEFAULTS } from "@destiny/client/calls/connect-options";
-import { findProtocol } from "@destiny/core/catalogue";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { type Address, constantLatency } from "@destiny/simulator/network/latency";
 import { LinkedCluster } from "../links/linked-cluster.ts";
 import { LinksMeter } from "../links/links-meter.ts";
@@ -43,7 +43,7 @@ export class Crowd {
       n,
       seed,
       delays: DELAYS,
-      protocol: present(findProtocol(plan.protocol), "a known protocol"),
+      protocol: present(loadedProtocol(plan.protocol), "a known protocol"),
       parameters: newClusterParameters(n, { replies: "proven" }),
       latency: () => constantLatency(plan.rtt * 500),
       mesh: { rates: new Array<number>(n).fill(rate) },

@@ -1,5 +1,5 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import type { LinksResult } from "../links/links-meter.ts";
 import { BYTES_PER_MEGABIT, simulateLinks } from "../links/simulate-links.ts";
 import { Crowd } from "./crowd.ts";
@@ -113,7 +113,7 @@ async function capacityOf({
     mbit,
     rtt,
     bytes,
-    protocol: present(findProtocol(protocol), "a known protocol"),
+    protocol: present(loadedProtocol(protocol), "a known protocol"),
     // Together they keep under way what one link carries in a second.
     clients: BUSY_CONNECTIONS,
     calls: Math.ceil((mbit * BYTES_PER_MEGABIT) / bytes / BUSY_CONNECTIONS),

@@ -1,6 +1,6 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { GENESIS_ROSTER } from "@destiny/core/wire/members/roster";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf, playPlan, type Subject } from "../campaign/subject.ts";
@@ -13,7 +13,7 @@ const SEEDS: readonly number[] = [0, 1, 2, 3];
 const AT = 2_500_000;
 
 function play(name: string, n: number, faults: readonly Decision[], seeds = SEEDS): RunResult[] {
-  const subject: Subject = { protocol: present(findProtocol(name), "a protocol"), n };
+  const subject: Subject = { protocol: present(loadedProtocol(name), "a protocol"), n };
   return seeds.map((seed) => {
     const plan = planOf(subject, seed);
     const commands = plan.decisions.filter(({ kind }) => kind === "command");
@@ -74,7 +74,7 @@ test.each([
 );
 
 test("only a replica whose log has rotted may have other key tables", () => {
-  const protocol = present(findProtocol("single-linear-hybster"), "a protocol");
+  const protocol = present(loadedProtocol("single-linear-hybster"), "a protocol");
   const rot: Decision = {
     kind: "rot",
     replica: 0,

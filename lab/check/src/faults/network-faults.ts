@@ -1,7 +1,7 @@
-import { encodeFrame } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import type { Message } from "@destiny/core/wire/peers/messages";
+import { encodeFrame } from "@destiny/protocols/frames";
 import type { Fate, Meddler, Parcel } from "@destiny/simulator/network/network";
 import type { Harness } from "../harness/harness.ts";
 import type {

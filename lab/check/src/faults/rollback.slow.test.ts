@@ -1,5 +1,5 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { planOf, playPlan } from "../campaign/subject.ts";
 import type { Decision } from "../plan/decisions.ts";
@@ -7,7 +7,7 @@ import type { Decision } from "../plan/decisions.ts";
 const SEEDS = 12;
 
 test("outside the fault model: a trusted subsystem that is rolled back under a Byzantine host is caught at it", () => {
-  const protocol = present(findProtocol("single-linear-hybster"), "a protocol");
+  const protocol = present(loadedProtocol("single-linear-hybster"), "a protocol");
   const subject = { protocol, n: 3, behaviours: [], clientBehaviours: [], permanent: false };
   const caught = Array.from({ length: SEEDS }, (_, seed) => {
     const plan = planOf(subject, seed);

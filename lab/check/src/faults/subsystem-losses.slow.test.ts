@@ -1,6 +1,6 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Forward } from "@destiny/core/wire/peers/forward";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { planOf, type Subject } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -15,7 +15,7 @@ function play(
   faults: readonly Decision[],
   meddle?: (harness: Harness) => void,
 ): RunResult[] {
-  const protocol = present(findProtocol(name), "a protocol");
+  const protocol = present(loadedProtocol(name), "a protocol");
   const subject: Subject = { protocol, n };
   return SEEDS.map((seed) => {
     const plan = planOf(subject, seed);

@@ -3,12 +3,12 @@ import type { Calls, ExecuteOptions } from "@destiny/client/calls/calls";
 import { resultOf } from "@destiny/client/calls/operation-result";
 import { DeadlineError, OverloadedError } from "@destiny/client/client-errors";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import { decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
@@ -25,7 +25,7 @@ const putOf = (value: number, bytes = 1): Uint8Array =>
 /** A cluster with the value 0, and a client that has seen a result of each kind. */
 async function begin(seed: number, pipeline = 8) {
   const cluster = new LinkedCluster({
-    protocol: present(findProtocol("destiny"), "a protocol"),
+    protocol: present(loadedProtocol("destiny"), "a protocol"),
     n: N,
     seed,
     delays: DELAYS,

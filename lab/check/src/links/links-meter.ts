@@ -1,5 +1,5 @@
-import { MESSAGES } from "@destiny/core/frames";
 import type { Message } from "@destiny/core/wire/peers/messages";
+import { MESSAGES } from "@destiny/protocols/frames";
 import { encodedSize } from "@destiny/simulator/network/encoded-size";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { LinkedCluster } from "./linked-cluster.ts";

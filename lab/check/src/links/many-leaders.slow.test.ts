@@ -1,12 +1,12 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { simulateLinks } from "./simulate-links.ts";
 
 test.each(["mirbft", "rcc"])(
   "%s: four times the links' rate gives refusals and steady progress, for longer than a call's deadline",
   async (name) => {
-    const protocol = present(findProtocol(name), "a protocol");
+    const protocol = present(loadedProtocol(name), "a protocol");
     const { ofLimit, errors, viewChanges, longestSilenceMs } = await simulateLinks({
       protocol,
       replicas: 4,

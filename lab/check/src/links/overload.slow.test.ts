@@ -1,14 +1,14 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { expect, test } from "vitest";
 import { LinkedCluster } from "./linked-cluster.ts";
 import { simulateLinks } from "./simulate-links.ts";
 
-const protocol = present(findProtocol("destiny"), "a protocol");
+const protocol = present(loadedProtocol("destiny"), "a protocol");
 
 test("70 connections with one put of 100 kB each keep the links in use, and none times out", async () => {
   const { ofLimit, errors, viewChanges } = await simulateLinks({

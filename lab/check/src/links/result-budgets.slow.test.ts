@@ -1,10 +1,10 @@
 import { resultOf } from "@destiny/client/calls/operation-result";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import { decodeExisted, decodeValue, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
@@ -20,7 +20,7 @@ const put = (key: string, bytes = 1): Uint8Array =>
 /** Distant sites, and a client whose calls state no limit for their results. */
 function begin(seed: number, oneWayMicros = 50_000) {
   const cluster = new LinkedCluster({
-    protocol: present(findProtocol("destiny"), "a protocol"),
+    protocol: present(loadedProtocol("destiny"), "a protocol"),
     n: N,
     seed,
     delays: DELAYS,

@@ -1,11 +1,11 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { simulateLinks } from "./simulate-links.ts";
 
 test("clients that a thin coordinator has sent away do not all return to it after their late replies", async () => {
   const { clientsAt } = await simulateLinks({
-    protocol: present(findProtocol("destiny"), "a protocol"),
+    protocol: present(loadedProtocol("destiny"), "a protocol"),
     replicas: 13,
     seed: 1,
     mbit: 1,
@@ -25,7 +25,7 @@ test.each(["destiny", "rcc"])(
   "%s: eight clients of one replica spread evenly over four slow links within four seconds",
   async (name) => {
     const { clientsAt, errors, viewChanges } = await simulateLinks({
-      protocol: present(findProtocol(name), "a protocol"),
+      protocol: present(loadedProtocol(name), "a protocol"),
       replicas: 4,
       seed: 1,
       mbit: 4,

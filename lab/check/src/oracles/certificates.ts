@@ -1,4 +1,3 @@
-import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Anchor } from "@destiny/core/wire/peers/anchor";
 import { checkpointOf } from "@destiny/core/wire/peers/checkpoint-claim";
@@ -11,6 +10,7 @@ import {
   type Proposal,
 } from "@destiny/core/wire/peers/messages";
 import type { CheckpointProof } from "@destiny/core/wire/peers/progress";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Signed } from "@destiny/simulator/trust/trust";
 import type { Observer } from "../harness/observer.ts";

@@ -1,8 +1,8 @@
-import { SbftShare, SbftViewChange } from "@destiny/core/agreement/sbft/messages";
 import type { Claim } from "@destiny/core/wire/claim";
 import { Certificate, MessageKind, Vote } from "@destiny/core/wire/peers/messages";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { SbftShare, SbftViewChange } from "@destiny/protocols/sbft/messages";
 import { digest, parcel, signed, trippedBy } from "@destiny/testkit/oracles/test-bed";
 import { expect, test } from "vitest";
 import { CollectedProofs } from "./collected-proofs.ts";

@@ -1,6 +1,6 @@
-import { MESSAGES } from "@destiny/core/frames";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Observer } from "../harness/observer.ts";
 import { hex, u48, viewOf } from "./resources/read-bytes.ts";

@@ -1,6 +1,6 @@
-import { addMessages } from "@destiny/core/frames";
 import { VOTE } from "@destiny/core/wire/peers/common-codecs";
 import { Vote } from "@destiny/core/wire/peers/messages";
+import { addMessages } from "@destiny/protocols/frames";
 import { digest, parcel, trippedBy } from "@destiny/testkit/oracles/test-bed";
 import { expect, test } from "vitest";
 import { adviceOnDecisions, OwnProofs } from "./own-proofs.ts";

@@ -1,9 +1,9 @@
 import type { Effect } from "@destiny/core/effects/effects";
-import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
 import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
 import type { MessageTable } from "@destiny/core/wire/peers/message-table";
 import { Certificate, type Message } from "@destiny/core/wire/peers/messages";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Parcel } from "@destiny/simulator/network/network";
 import type { Observer } from "../harness/observer.ts";
 import { type CertificatesOptions, shownBy } from "./certificates.ts";

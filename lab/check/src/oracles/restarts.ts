@@ -1,8 +1,8 @@
 import type { Effect, LogRecord } from "@destiny/core/effects/effects";
-import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { isCounted } from "@destiny/core/wire/claim";
 import { compareCounterValues } from "@destiny/core/wire/statement";
+import { MESSAGES } from "@destiny/protocols/frames";
 import { type CertifyRequest, requestOfClaim } from "@destiny/signer/counters/request";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { bootEpochOf, type Signed } from "@destiny/simulator/trust/trust";

@@ -1,9 +1,10 @@
-import { findProtocol, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import type { Parameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { TESTED_PROTOCOLS } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { planOf } from "../campaign/subject.ts";
@@ -80,7 +81,7 @@ test.each(TESTED_PROTOCOLS)(
 );
 
 test("prime: a slot with more batches than there are replicas has a proof for each", () => {
-  const scene = new Scene(present(findProtocol("prime"), "Prime"), { orderEntriesMax: 1, batchBytes: 1 });
+  const scene = new Scene(present(loadedProtocol("prime"), "Prime"), { orderEntriesMax: 1, batchBytes: 1 });
   scene.call(1, 4_000);
   expect(scene.call(4, 400)).toBeLessThan(PROMPT);
   expect(scene.harness.world.reports).toEqual([]);

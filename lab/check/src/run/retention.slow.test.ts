@@ -1,8 +1,8 @@
 import { setImmediate } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { planOf } from "../campaign/subject.ts";
 import type { Harness } from "../harness/harness.ts";
@@ -18,7 +18,7 @@ setFlagsFromString("--no-expose-gc");
 
 /** Messages of a flooder that correct replicas got, and how many of them are still somewhere in memory. */
 async function flood(name: string, seed: number): Promise<{ received: number; kept: number; most: number }> {
-  const protocol = present(findProtocol(name), "a protocol");
+  const protocol = present(loadedProtocol(name), "a protocol");
   const n = 4;
   const plan = planOf({ protocol, n }, seed);
   const decisions: Decision[] = [

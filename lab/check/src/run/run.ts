@@ -1,8 +1,8 @@
 import type { Protocol } from "@destiny/core/catalogue";
-import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import { errorStack } from "@destiny/core/kernel/thrown";
 import type { Message } from "@destiny/core/wire/peers/messages";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import type { Probe } from "@destiny/simulator/cluster/probe";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { valueHash } from "@destiny/simulator/trust/value-hash";

@@ -1,9 +1,9 @@
 import type { Calls } from "@destiny/client/calls/calls";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { expect, test } from "vitest";
 import { beginFault } from "../crowd/faulty-replicas.ts";
@@ -17,7 +17,7 @@ const RTT_MICROS = 1_000;
 /** A cluster whose clients have had one reply each, from these coordinators. */
 async function start(...coordinators: number[]) {
   const cluster = new LinkedCluster({
-    protocol: present(findProtocol("destiny"), "a protocol"),
+    protocol: present(loadedProtocol("destiny"), "a protocol"),
     n: REPLICAS,
     seed: 1,
     delays: DELAYS,

@@ -1,5 +1,4 @@
 import { signRequest } from "@destiny/client/session/requests/request-signer";
-import { findProtocol } from "@destiny/core/catalogue";
 import { REPORT_MICROS } from "@destiny/core/kernel/flow";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -10,6 +9,7 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/interface/
 import { clientIdOf, SESSION_BYTES } from "@destiny/core/wire/clients/client-id";
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { fromDigest } from "@destiny/core/wire/reader";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { CLIENT_INSTANCE } from "@destiny/simulator/cluster/replica-host";
 import { constantLatency } from "@destiny/simulator/network/latency";
 import { beforeAll, expect, test } from "vitest";
@@ -109,7 +109,7 @@ function runKey(cluster: SlowCluster, key: Digest, conduct: Conduct, onAnswered:
 /** The longest short and long call of a correct client in milliseconds, and the replies to the others. */
 async function run(conduct?: Conduct) {
   const cluster = new SlowCluster({
-    protocol: present(findProtocol(conduct?.protocol ?? "dqpbft"), "a protocol"),
+    protocol: present(loadedProtocol(conduct?.protocol ?? "dqpbft"), "a protocol"),
     n: REPLICAS,
     seed: 1,
     delays: DELAYS,

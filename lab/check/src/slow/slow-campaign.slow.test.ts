@@ -1,5 +1,5 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { SHARE_MIN, SlowCampaign } from "./slow-campaign.ts";
 import { drawSlowPlan, type SlowPlan } from "./slow-plan.ts";
@@ -8,7 +8,7 @@ const campaign = new SlowCampaign();
 
 /** Distant replicas take the least time to simulate. */
 function planOf(name: string, changed: Partial<SlowPlan>): SlowPlan {
-  const protocol = present(findProtocol(name), "a protocol");
+  const protocol = present(loadedProtocol(name), "a protocol");
   const replicas = name === "destiny" ? 3 : 4;
   return {
     protocol,

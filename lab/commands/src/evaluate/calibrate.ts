@@ -1,12 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { formatPairs, printJson, printLine, round } from "@destiny/cli/output/print";
 import { Progress } from "@destiny/cli/output/progress";
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { calibrate } from "@destiny/experiments/calibrate/calibrate";
 import { CONFIGURATIONS, clustersOf } from "@destiny/experiments/calibrate/configurations";
 import type { Costs } from "@destiny/experiments/calibrate/modern-profile";
 import { calibrationTable } from "@destiny/experiments/calibrate/tables";
 import { profilePath } from "@destiny/experiments/profiles/open-profile";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { Command, Option } from "commander";
 import { signerCosts } from "../calibrate/signer-probe.ts";
 import { storeCosts } from "../calibrate/store-probe.ts";
@@ -42,7 +42,7 @@ export function calibrateCommand(): Command {
     .addOption(new Option("--keep", "do not overwrite the cost profile named modern"))
     .addOption(
       new Option("--only <protocols...>", "compare only clusters of these protocols").choices(
-        CATALOGUE.map(({ name }) => name),
+        ALL_PROTOCOLS.map(({ name }) => name),
       ),
     );
   return withComparisonOptions(command, TURNS).addHelpText("after", EXAMPLES).action(run);

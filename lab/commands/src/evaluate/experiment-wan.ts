@@ -2,7 +2,6 @@ import { whole } from "@destiny/cli/options/options";
 import { UsageError } from "@destiny/cli/output/failure";
 import { printJson, printLine } from "@destiny/cli/output/print";
 import { Progress } from "@destiny/cli/output/progress";
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { acrossWan, type Configuration, WAN_SIZES } from "@destiny/experiments/calibrate/configurations";
 import { wanTable } from "@destiny/experiments/calibrate/tables";
 import { compareAll, compareCold, measureInTurns } from "@destiny/experiments/calibrate/turns";
@@ -10,6 +9,7 @@ import { openProfile } from "@destiny/experiments/profiles/open-profile";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { LIST_REPLICAS_MAX } from "@destiny/operator/init/init-cluster";
 import { Placement } from "@destiny/operator/local/placement";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { Command } from "commander";
 import {
   type ComparisonOptions,
@@ -78,7 +78,7 @@ async function run(options: WanOptions): Promise<void> {
 
 /** The clusters to compare. Throws before any cluster starts if one of them is impossible. */
 function configurationsOf(options: WanOptions): Configuration[] {
-  const names = CATALOGUE.map(({ name }) => name);
+  const names = ALL_PROTOCOLS.map(({ name }) => name);
   const { wan = WAN, clients = CLIENTS, protocols = names, replicas: sizes = WAN_SIZES } = options;
   const placement = new Placement(wan);
   return protocols.flatMap((protocol) => {

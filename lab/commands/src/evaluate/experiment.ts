@@ -5,7 +5,7 @@ import { isProtocolFile, takeProtocolFiles } from "@destiny/cli/options/protocol
 import { interruption } from "@destiny/cli/output/interruption";
 import { formatTable, printJson, printLine } from "@destiny/cli/output/print";
 import { Progress } from "@destiny/cli/output/progress";
-import { OWN_PROTOCOLS } from "@destiny/core/catalogue";
+import { LOADED_PROTOCOLS } from "@destiny/core/catalogue";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { ABLATIONS } from "@destiny/experiments/claims/ablation";
 import { runAblations } from "@destiny/experiments/claims/run-ablations";
@@ -130,7 +130,7 @@ async function experiment(figure: Single | typeof ALL, options: ExperimentOption
   const { wan } = options;
   const all = recordsFolder(options.out ?? defaultFolder(options));
   const folder = join(all, figure);
-  if (OWN_PROTOCOLS.size > 0) prepareOwn(all, figure === ALL ? FIGURES : [figure], options);
+  if (LOADED_PROTOCOLS.size > 0) prepareOwn(all, figure === ALL ? FIGURES : [figure], options);
   const end = performance.now() + (options.minutes ?? Number.POSITIVE_INFINITY) * 60_000;
   const processes = new Processes();
   const progress = new Progress();
@@ -177,7 +177,7 @@ function prepareOwn(all: string, figures: readonly string[], { quick, wan }: Exp
 }
 
 function defaultFolder({ wan, quick }: ExperimentOptions): string {
-  const root = OWN_PROTOCOLS.size > 0 ? "own-experiments" : recordsFolder();
+  const root = LOADED_PROTOCOLS.size > 0 ? "own-experiments" : recordsFolder();
   return join(root, wan === undefined ? "" : folderOf(wan), quick ? "quick" : "");
 }
 

@@ -10,8 +10,8 @@ import {
 import { decimal, replicasOption, seedRange, whole } from "@destiny/cli/options/options";
 import { Failure, UsageError } from "@destiny/cli/output/failure";
 import { printLine } from "@destiny/cli/output/print";
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { Command, Option } from "commander";
 
 const EXAMPLES = `
@@ -39,7 +39,9 @@ export function simCrowdCommand(): Command {
         .argParser(seedRange)
         .default({ first: 1, last: 10 }, "1..10"),
     )
-    .addOption(new Option("-p, --protocol <name>", "the protocol").choices(CATALOGUE.map(({ name }) => name)))
+    .addOption(
+      new Option("-p, --protocol <name>", "the protocol").choices(ALL_PROTOCOLS.map(({ name }) => name)),
+    )
     .addOption(replicasOption())
     .option("--users <number>", "how many users, each with its own key and connections", whole(1, 10_000))
     .option("--spread", "users begin at each replica in turn")

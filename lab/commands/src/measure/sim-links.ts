@@ -3,12 +3,12 @@ import { type LinksScenario, simulateLinks } from "@destiny/check/links/simulate
 import { decimal, orSize, replicasOption, whole } from "@destiny/cli/options/options";
 import { UsageError } from "@destiny/cli/output/failure";
 import { printLine } from "@destiny/cli/output/print";
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
 import { sharedCores } from "@destiny/experiments/calibrate/shared-cores";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { LIST_REPLICAS_MAX } from "@destiny/operator/init/init-cluster";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 import { Command, InvalidArgumentError, Option } from "commander";
 
 const EXAMPLES = `
@@ -33,7 +33,7 @@ const readRate = decimal(0.1, 1_000);
 
 /** `destiny sim-links`: simulates a cluster whose links are its limit. */
 export function simLinksCommand(): Command {
-  const protocols = CATALOGUE.map(({ name }) => name);
+  const protocols = ALL_PROTOCOLS.map(({ name }) => name);
   return new Command("sim-links")
     .description("simulate puts on links of a limited rate, with the production client, queues and timers")
     .addOption(new Option("-p, --system <name>", "the protocol").choices(protocols).default("destiny"))
@@ -80,7 +80,7 @@ async function simLinks(options: LinksOptions): Promise<void> {
 
   const print = ({ messages, ...result }: LinksResult): void =>
     printLine(JSON.stringify({ ...result, ...(options.messages && { messages }) }));
-  const protocol = present(findProtocol(system), "a protocol of the catalogue");
+  const protocol = present(loadedProtocol(system), "a protocol of the catalogue");
   const hasListCertificates = replicas <= LIST_REPLICAS_MAX;
   const shared = cores && { machine: sharedCores({ protocol, replicas, cores, bytes, hasListCertificates }) };
   print(await simulateLinks({ ...options, protocol, ...shared }, options.timeline && print));

@@ -3,9 +3,9 @@ import { drawSlowPlan, type SlowPlan } from "@destiny/check/slow/slow-plan";
 import { replicasOption, seedRange, whole } from "@destiny/cli/options/options";
 import { Failure, UsageError } from "@destiny/cli/output/failure";
 import { printLine } from "@destiny/cli/output/print";
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 import { Command, Option } from "commander";
 
 const EXAMPLES = `
@@ -26,7 +26,7 @@ interface SlowOptions {
 
 /** `destiny sim-slow`: judges the throughput of correct clients while one replica is slow on purpose. */
 export function simSlowCommand(): Command {
-  const protocols = CATALOGUE.map(({ name }) => name);
+  const protocols = ALL_PROTOCOLS.map(({ name }) => name);
   return new Command("sim-slow")
     .description("simulate a replica that is slow on purpose, and compare it with a dead one")
     .addOption(new Option("-p, --protocol <name>", "the protocol").choices(protocols).default("destiny"))
@@ -46,7 +46,7 @@ async function simSlow({ protocol: name, replicas, seeds, delay }: SlowOptions):
     throw new UsageError(
       `${name} with ${replicas} replicas tolerates no faulty replica: give more --replicas`,
     );
-  const protocol = present(findProtocol(name), "a protocol of the catalogue");
+  const protocol = present(loadedProtocol(name), "a protocol of the catalogue");
   const campaign = new SlowCampaign();
   const results: SlowResult[] = [];
   for (let seed = seeds.first; seed <= seeds.last; seed += 1) {

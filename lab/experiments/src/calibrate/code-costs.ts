@@ -1,8 +1,8 @@
-import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
 import { MessageKind, Proposal, Vote } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import type { Scenario } from "../run/scenario.ts";
 import { simulate } from "../run/simulate.ts";
 import { PAYLOAD_BYTES } from "./configurations.ts";

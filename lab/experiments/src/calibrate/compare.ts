@@ -1,7 +1,7 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { Placement } from "@destiny/operator/local/placement";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 import { priceList } from "@destiny/simulator/machine/tariff";
 import { REQUEST_BYTES } from "../load/null-service.ts";
@@ -79,7 +79,7 @@ function simulated({ configuration, processors }: Measured, profile: CostProfile
 
 function machineOf(profile: CostProfile, configuration: Configuration, processors: number): CostProfile {
   const { protocol, replicas, certificates, wan } = configuration;
-  const faults = present(findProtocol(protocol), "a protocol of the catalogue").faults(replicas);
+  const faults = present(loadedProtocol(protocol), "a protocol of the catalogue").faults(replicas);
   const { lanes } = profile;
   const bls = wan === undefined ? profile : withLoneCertificates(profile);
   return {

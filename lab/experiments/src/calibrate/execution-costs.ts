@@ -1,5 +1,4 @@
 import { randomBytes } from "node:crypto";
-import { findProtocol } from "@destiny/core/catalogue";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodePutCommand } from "@destiny/core/key-value/plain-operations";
@@ -11,6 +10,7 @@ import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { Request } from "@destiny/core/wire/clients/request";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { KEYS, PAYLOAD_BYTES } from "./configurations.ts";
 
 /** Commands in a batch that is measured. */
@@ -47,7 +47,7 @@ export function executionMicros(requests: number): number {
     replies: "proven",
     hash: digestOf,
     service: new KeyValue(),
-    faults: present(findProtocol("dqpbft"), "DQPBFT").faults(REPLICAS),
+    faults: present(loadedProtocol("dqpbft"), "DQPBFT").faults(REPLICAS),
     clientPolicy: { type: "anyone", clientsMax: parameters.clientsMax },
     isPartitioned: () => false,
     push: () => undefined,

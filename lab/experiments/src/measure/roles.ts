@@ -1,5 +1,5 @@
-import { MESSAGES } from "@destiny/core/frames";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { MESSAGES } from "@destiny/protocols/frames";
 import { Account, Activity } from "@destiny/simulator/machine/account";
 import type { EvaluationCluster } from "../run/cluster.ts";
 import { FIRST_PRIMARY } from "../run/crowd.ts";

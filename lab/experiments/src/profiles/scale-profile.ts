@@ -1,5 +1,5 @@
-import { MESSAGES } from "@destiny/core/frames";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { CostProfile } from "@destiny/simulator/machine/cost-profile";
 
 /**

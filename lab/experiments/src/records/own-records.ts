@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { OWN_PROTOCOLS } from "@destiny/core/catalogue";
+import { LOADED_PROTOCOLS } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { PointRecord } from "./record.ts";
 import { readRecords } from "./record-store.ts";
@@ -30,7 +30,7 @@ function forgetChanged(all: string): void {
   const path = join(all, DIGESTS_FILE);
   const lines = (existsSync(path) ? readFileSync(path, "utf8") : "").matchAll(/^(\S+) (\S+)/gm);
   const before = new Map([...lines].map(([, name = "", digest = ""]) => [name, digest]));
-  const now = new Map([...OWN_PROTOCOLS].map(([name, { source }]) => [name, source?.digest ?? ""]));
+  const now = new Map([...LOADED_PROTOCOLS].map(([name, { source }]) => [name, source?.digest ?? ""]));
   const isCurrent = ({ outcome: { scenario } }: PointRecord): boolean =>
     !now.has(scenario.protocol) || now.get(scenario.protocol) === before.get(scenario.protocol);
   for (const entry of readdirSync(all, { withFileTypes: true })) {

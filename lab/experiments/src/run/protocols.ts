@@ -1,11 +1,12 @@
 import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
-import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { dqbft } from "@destiny/core/ordering/dqbft/dqbft";
-import { mirbft } from "@destiny/core/ordering/mirbft/mirbft";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
-import { rcc } from "@destiny/core/ordering/rcc/rcc";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
+import { mirbft } from "@destiny/protocols/mirbft/mirbft";
+import { rcc } from "@destiny/protocols/rcc/rcc";
 
 /**
  * MirBFT as in the paper's evaluation: a client stays with the leader that it asks first, and a leader has as
@@ -13,7 +14,7 @@ import { rcc } from "@destiny/core/ordering/rcc/rcc";
  * large a window would not fit into a message.
  */
 const STATIC_MIRBFT: Protocol = {
-  ...present(findProtocol("mirbft"), "MirBFT"),
+  ...present(loadedProtocol("mirbft"), "MirBFT"),
   name: "mirbft-static",
   summary: "MirBFT whose clients stay with their first leader, as in the paper's evaluation",
   ordering: mirbft(pbft({ authentication: "mac" }), { slotsEach: 64, rotates: false }),
@@ -24,7 +25,7 @@ const SIGNED_PBFT = pbft({ authentication: "signature" });
 /** For the ablation of claim A2: signed Commits prove a decision to others without another exchange. */
 const SIGNED_DQPBFT: Protocol = {
   name: "dqpbft-signed",
-  faults: present(findProtocol("dqpbft"), "DQPBFT").faults,
+  faults: present(loadedProtocol("dqpbft"), "DQPBFT").faults,
   replies: "plain",
   summary: "DQBFT over PBFT with signed votes",
   ordering: dqbft({ disseminate: SIGNED_PBFT, order: SIGNED_PBFT }),
@@ -32,7 +33,7 @@ const SIGNED_DQPBFT: Protocol = {
 
 /** RCC as in the authors' program: a replica without a command proposes nothing, and its round waits. */
 const WAITING_RCC: Protocol = {
-  ...present(findProtocol("rcc"), "RCC"),
+  ...present(loadedProtocol("rcc"), "RCC"),
   name: "rcc-waiting",
   summary: "RCC whose rounds wait for a command of every replica, as in the paper's evaluation",
   ordering: withoutEmptyBatches(pbft({ authentication: "mac" })),
@@ -65,9 +66,9 @@ function withoutEmptyBatches(protocol: AgreementProtocol): OrderingProtocol {
 }
 
 /** What can be simulated: all that a cluster can run, and what was only ever measured. */
-export const SIMULATED: readonly Protocol[] = [...CATALOGUE, STATIC_MIRBFT, SIGNED_DQPBFT, WAITING_RCC];
+export const SIMULATED: readonly Protocol[] = [...ALL_PROTOCOLS, STATIC_MIRBFT, SIGNED_DQPBFT, WAITING_RCC];
 
 /** The protocol of this name, if there is one. */
 export function findSimulated(name: string): Protocol | undefined {
-  return SIMULATED.find((protocol) => protocol.name === name) ?? findProtocol(name);
+  return SIMULATED.find((protocol) => protocol.name === name) ?? loadedProtocol(name);
 }

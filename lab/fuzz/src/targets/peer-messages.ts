@@ -1,9 +1,10 @@
 // The messages between replicas, of every protocol in the catalogue.
-import { decodeFrame, encodeFrame, type Frame, kindsWhere, MESSAGES } from "@destiny/core/frames";
+
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { PROTOCOL_VERSION } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { decodeFrame, encodeFrame, type Frame, kindsWhere, MESSAGES } from "@destiny/protocols/frames";
 import { canonical } from "../codecs.ts";
 import type { Parser, Parsers } from "../parser.ts";
 import { vectorsIn } from "../samples.ts";
@@ -13,7 +14,11 @@ const ZEROS_MAX = 512;
 const decode = (input: Uint8Array): Frame => decodeFrame(input, digestOf);
 const encode = ({ instance, message }: Frame): Uint8Array => encodeFrame(instance, message);
 
-const vectors = ["{agreement,ordering}/*/vectors.json", "wire/vectors/{frames,vouches,shared-vouches}.json"]
+const vectors = [
+  "{agreement,ordering}/*/vectors.json",
+  "../../../lab/protocols/src/*/vectors.json",
+  "wire/vectors/{frames,vouches,shared-vouches}.json",
+]
   .flatMap(vectorsIn)
   .flatMap((input) => unlessMalformed(() => decode(input)) ?? []);
 

@@ -1,4 +1,3 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { defaultParameters } from "@destiny/core/parameters";
@@ -7,6 +6,7 @@ import { Replica } from "@destiny/core/replica/replica";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
 import { Request } from "@destiny/core/wire/clients/request";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { openWan } from "@destiny/system/wan/wan";
 import { expect, test } from "vitest";
 import { Links } from "../network/links.ts";
@@ -24,7 +24,7 @@ type Executed = [number, Micros][];
 
 /** Submits commands to all surviving replicas in turn, and crashes f replicas halfway. */
 function play(name: string, n: number, aggregated: boolean): { log: Executed[]; delivered: number } {
-  const protocol = present(findProtocol(name), "a protocol of the catalogue");
+  const protocol = present(loadedProtocol(name), "a protocol of the catalogue");
   const faults = protocol.faults(n);
   const parameters = defaultParameters(n, { pullDelay: 2 * SECOND, suspicionDelay: 10 * SECOND });
   const log: Executed[] = Array.from({ length: n }, () => []);

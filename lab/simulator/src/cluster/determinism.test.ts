@@ -1,8 +1,8 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { Simulation } from "@destiny/testkit/simulation";
 import { expect, test } from "vitest";
 import { uniformLatency } from "../network/latency.ts";
@@ -16,7 +16,7 @@ const GOLDEN = "192ffb9f44632561";
 /** Twenty seconds of a cluster with jitter, loss and a crash. */
 function traceOf(seed: number): string {
   const simulation = new Simulation({
-    protocol: present(findProtocol("destiny"), "the protocol of the paper"),
+    protocol: present(loadedProtocol("destiny"), "the protocol of the paper"),
     n: 5,
     seed,
     latency: (random) => uniformLatency(1_000, 30_000, random),

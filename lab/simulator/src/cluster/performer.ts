@@ -1,9 +1,9 @@
 import type { Effect, HistoryRequest, JobResult } from "@destiny/core/effects/effects";
-import { SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/core/frames";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { HeldEffects } from "@destiny/core/log/held-effects";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";
+import { SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/protocols/frames";
 import type { Instant } from "../machine/machine.ts";
 import type { Occasion } from "../network/mesh.ts";
 import type { WatchedSigner } from "../trust/watched-signer.ts";

@@ -1,6 +1,5 @@
 import type { Effect, Job, JobResult, LogRecord } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
-import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import { type InstanceId, type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -10,6 +9,7 @@ import { assignCheck, requestChecks } from "@destiny/core/wire/clients/client-ch
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { type Message, Proposal } from "@destiny/core/wire/peers/messages";
 import { applyVerdicts, hasSubject } from "@destiny/core/wire/verdicts";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "../disk/disk.ts";
 import type { Instant } from "../machine/machine.ts";

@@ -1,6 +1,6 @@
 import type { LogRecord, SavedCheckpoint, Watermark } from "@destiny/core/effects/effects";
-import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, Micros, SequenceNumber } from "@destiny/core/kernel/ids";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Engine } from "../engine/engine.ts";
 import type { Server } from "../machine/processors.ts";
 import { SimulatedDisk } from "./disk.ts";

@@ -1,5 +1,4 @@
 import type { LogRecord, SavedCheckpoint, Watermark } from "@destiny/core/effects/effects";
-import { MESSAGES, SERVED_KINDS, STATE_KINDS } from "@destiny/core/frames";
 import type { InstanceId, Micros, SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Random } from "@destiny/core/kernel/random";
@@ -7,6 +6,7 @@ import type { LogKey, StoredRecord } from "@destiny/core/log/log-format";
 import { WriteAheadLog } from "@destiny/core/log/write-ahead-log";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
+import { MESSAGES, SERVED_KINDS, STATE_KINDS } from "@destiny/protocols/frames";
 import type { Engine } from "../engine/engine.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { MemoryDevice } from "./memory-device.ts";

@@ -1,4 +1,4 @@
-import { MESSAGES } from "@destiny/core/frames";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Occupancy } from "./processors.ts";
 
 /** The kinds of work to which processor time is booked. */

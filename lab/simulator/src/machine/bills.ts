@@ -1,4 +1,3 @@
-import { MESSAGES } from "@destiny/core/frames";
 import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { DIGEST_BYTES, type InstanceId, type ReplicaId } from "@destiny/core/kernel/ids";
@@ -7,6 +6,7 @@ import type { CertificateCheck, Check, IdentityCheck } from "@destiny/core/wire/
 import { schemeOf, statementOf } from "@destiny/core/wire/claim";
 import { type Message, Proposal, Vote } from "@destiny/core/wire/peers/messages";
 import type { Preamble } from "@destiny/core/wire/statement";
+import { MESSAGES } from "@destiny/protocols/frames";
 import { fastDigest } from "../trust/fast-digest.ts";
 import type { ModelledSizes } from "./modelled-sizes.ts";
 import type { PriceList, Quantity, Tariff } from "./tariff.ts";

@@ -1,8 +1,8 @@
 import type { Effect } from "@destiny/core/effects/effects";
-import { DispelBatch } from "@destiny/core/ordering/dispel/messages";
 import type { SlotClaim } from "@destiny/core/wire/claim";
 import { noop } from "@destiny/core/wire/peers/batch";
 import { type Message, MessageKind, Proposal, Vote } from "@destiny/core/wire/peers/messages";
+import { DispelBatch } from "@destiny/protocols/dispel/messages";
 import { PROFILE, SOURCE } from "@destiny/testkit/machine/test-profile";
 import { expect, test } from "vitest";
 import { WEIGHTLESS } from "../network/shipment.ts";

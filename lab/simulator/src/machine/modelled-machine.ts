@@ -1,10 +1,10 @@
 import type { Effect, LogRecord } from "@destiny/core/effects/effects";
-import { MESSAGES } from "@destiny/core/frames";
 import type { InstanceId, Micros, ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { type Claim, isCounted, schemeOf } from "@destiny/core/wire/claim";
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/peers/messages";
+import { MESSAGES } from "@destiny/protocols/frames";
 import { Account, Activity } from "./account.ts";
 import type { Bill, Bills, ChecksOf } from "./bills.ts";
 import type { CostProfile } from "./cost-profile.ts";

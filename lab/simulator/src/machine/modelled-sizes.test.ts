@@ -1,9 +1,9 @@
-import { DispelBatch } from "@destiny/core/ordering/dispel/messages";
-import { HotStuffBlock, HotStuffBlocks } from "@destiny/core/ordering/hotstuff/messages";
-import { PrimeBatch } from "@destiny/core/ordering/prime/messages";
 import { Request } from "@destiny/core/wire/clients/request";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { MessageKind, Proposal, Vote } from "@destiny/core/wire/peers/messages";
+import { DispelBatch } from "@destiny/protocols/dispel/messages";
+import { HotStuffBlock, HotStuffBlocks } from "@destiny/protocols/hotstuff/messages";
+import { PrimeBatch } from "@destiny/protocols/prime/messages";
 import { expect, test } from "vitest";
 import { fastDigest } from "../trust/fast-digest.ts";
 import { ModelledSizes } from "./modelled-sizes.ts";

@@ -1,4 +1,3 @@
-import { encodeFrame, MESSAGES } from "@destiny/core/frames";
 import {
   type ClientMessage,
   encodeClientMessage,
@@ -9,6 +8,7 @@ import { requestsOf } from "@destiny/core/wire/peers/batch";
 import { Forward } from "@destiny/core/wire/peers/forward";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { Value } from "@destiny/core/wire/value";
+import { encodeFrame, MESSAGES } from "@destiny/protocols/frames";
 import type { Sizes } from "../network/shipment.ts";
 import { fastDigest } from "../trust/fast-digest.ts";
 import type { CostProfile } from "./cost-profile.ts";

@@ -1,6 +1,6 @@
-import { MESSAGES } from "@destiny/core/frames";
 import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
 import type { MessageEntry } from "@destiny/core/wire/peers/message-table";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Charges, Cost, CostProfile } from "./cost-profile.ts";
 import type { RoundPrices } from "./rounds.ts";
 

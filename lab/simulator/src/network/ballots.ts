@@ -1,9 +1,9 @@
-import { MESSAGES } from "@destiny/core/frames";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId, SequenceNumber, View } from "@destiny/core/kernel/ids";
 import { ReplicaSet } from "@destiny/core/kernel/replica-set";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import { MessageKind, Vote } from "@destiny/core/wire/peers/messages";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Shipment, VoteCounter } from "./shipment.ts";
 
 /** Votes of several replicas for one digest in one object, which the core's `Votes` counts in one step. */

@@ -1,4 +1,3 @@
-import { encodeFrame } from "@destiny/core/frames";
 import { encodeNotice } from "@destiny/core/wire/clients/client-link";
 import {
   type ClientMessage,
@@ -7,6 +6,7 @@ import {
 } from "@destiny/core/wire/clients/client-protocol";
 import { HEADER_BYTES } from "@destiny/core/wire/frame-parser";
 import type { Message } from "@destiny/core/wire/peers/messages";
+import { encodeFrame } from "@destiny/protocols/frames";
 import type { ForClient, Way } from "./shipment.ts";
 
 const SIZES = new WeakMap<object, number>();

@@ -1,11 +1,11 @@
 import type { Effect, Job as JobName, LogRecord } from "@destiny/core/effects/effects";
-import { MESSAGES } from "@destiny/core/frames";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Durability } from "@destiny/core/log/held-effects";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { ReplicaStatus } from "@destiny/core/replica/wiring/replica-status";
 import type { Claim } from "@destiny/core/wire/claim";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { HostProbe } from "../cluster/probe.ts";
 import type { TimerName } from "../cluster/timers.ts";
 import type { Instant, Machine } from "../machine/machine.ts";

@@ -1,12 +1,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { defaultParameters } from "@destiny/core/parameters";
 import { Replica } from "@destiny/core/replica/replica";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { SimulatedClient } from "@destiny/testkit/simulated-client";
 import { expect, onTestFinished, test } from "vitest";
 import { World } from "../cluster/world.ts";
@@ -26,7 +26,7 @@ const WHOLE = { from: 0, to: Number.POSITIVE_INFINITY, limit: 10_000 };
 
 /** One command in a cluster of four with PBFT, in which everything takes a fixed time. */
 function record(window: Window = WHOLE, meanwhile?: (world: World) => void): Recording {
-  const protocol = present(findProtocol("single-pbft"), "PBFT");
+  const protocol = present(loadedProtocol("single-pbft"), "PBFT");
   const faults = protocol.faults(4, 0);
   const parameters = defaultParameters(4, { replies: "plain" });
   const recorder = new Recorder({ replicas: 4, window, status: (_, driven) => (driven as Replica).status() });

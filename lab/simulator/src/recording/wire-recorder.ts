@@ -1,8 +1,8 @@
-import { MESSAGES } from "@destiny/core/frames";
 import type { Micros } from "@destiny/core/kernel/ids";
 import type { ClientMessage } from "@destiny/core/wire/clients/client-protocol";
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { Message } from "@destiny/core/wire/peers/messages";
+import { MESSAGES } from "@destiny/protocols/frames";
 import type { Instant } from "../machine/machine.ts";
 import type { Address } from "../network/latency.ts";
 import type { Links } from "../network/links.ts";

@@ -1,7 +1,7 @@
-import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { hybster } from "@destiny/protocols/hybster/hybster";
 import { expect, test } from "vitest";
 import { randomRuns } from "./random-runs.ts";
 

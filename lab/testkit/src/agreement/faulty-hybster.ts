@@ -1,7 +1,5 @@
 import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
-import { commitClaim, prepareClaim } from "@destiny/core/agreement/hybster/claims";
-import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { makeShare } from "@destiny/core/agreement/shared/signed-share";
@@ -16,6 +14,8 @@ import type { CounterValue } from "@destiny/core/wire/statement";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { commitClaim, prepareClaim } from "@destiny/protocols/hybster/claims";
+import { hybster } from "@destiny/protocols/hybster/hybster";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { World } from "@destiny/simulator/cluster/world";
 

@@ -1,5 +1,4 @@
 import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
-import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { NewView, ViewChange } from "@destiny/core/agreement/shared/trusted/messages";
 import {
@@ -14,6 +13,7 @@ import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { View } from "@destiny/core/kernel/ids";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { Reader } from "@destiny/core/wire/reader";
+import { hybster } from "@destiny/protocols/hybster/hybster";
 import { expect, test } from "vitest";
 import { RANDOM_RUN_WINDOW, randomRuns } from "./random-runs.ts";
 

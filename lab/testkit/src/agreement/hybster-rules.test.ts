@@ -1,7 +1,7 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
-import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
+import { hybster } from "@destiny/protocols/hybster/hybster";
 import { expect, test } from "vitest";
 
 const SECOND = 1_000_000;

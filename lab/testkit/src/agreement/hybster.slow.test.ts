@@ -1,6 +1,6 @@
-import { hybster } from "@destiny/core/agreement/hybster/hybster";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
+import { hybster } from "@destiny/protocols/hybster/hybster";
 import { agreementSuite, viewChangeSuite } from "./suites.ts";
 
 const words = {

@@ -5,24 +5,24 @@ import {
   GENESIS_MEMBERS,
 } from "@destiny/core/agreement/agreement";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
-import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { UntrustedTimer } from "@destiny/core/agreement/shared/timers";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import type { Effect } from "@destiny/core/effects/effects";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { present } from "@destiny/core/kernel/invariant";
-import { MirKind } from "@destiny/core/ordering/mirbft/messages";
-import { mirbft } from "@destiny/core/ordering/mirbft/mirbft";
 import {
   COMPOSITION,
   type OrdererContext,
   type OrderingProtocol,
   type Saved,
 } from "@destiny/core/ordering/orderer";
-import { single } from "@destiny/core/ordering/single/single";
 import { defaultParameters } from "@destiny/core/parameters";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { MirKind } from "@destiny/protocols/mirbft/messages";
+import { mirbft } from "@destiny/protocols/mirbft/mirbft";
+import { sbft } from "@destiny/protocols/sbft/sbft";
+import { single } from "@destiny/protocols/single/single";
 import { describe, expect, test } from "vitest";
 
 type Protocol = readonly [(agreement: AgreementProtocol) => OrderingProtocol, AgreementProtocol];

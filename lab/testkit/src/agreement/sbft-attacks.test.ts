@@ -1,13 +1,4 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
-import { proposalClaim, viewChangeClaim } from "@destiny/core/agreement/sbft/claims";
-import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
-import {
-  SbftShare,
-  SbftViewChange,
-  SbftViewChangeForward,
-  type SlotReport,
-} from "@destiny/core/agreement/sbft/messages";
-import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { headerClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -19,6 +10,15 @@ import { Certificate, MessageKind, Proposal } from "@destiny/core/wire/peers/mes
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { proposalClaim, viewChangeClaim } from "@destiny/protocols/sbft/claims";
+import { collectorsOf } from "@destiny/protocols/sbft/collectors";
+import {
+  SbftShare,
+  SbftViewChange,
+  SbftViewChangeForward,
+  type SlotReport,
+} from "@destiny/protocols/sbft/messages";
+import { sbft } from "@destiny/protocols/sbft/sbft";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 

@@ -1,11 +1,11 @@
 import type { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
-import type { SbftShare } from "@destiny/core/agreement/sbft/messages";
-import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import type { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { type Certificate, MessageKind } from "@destiny/core/wire/peers/messages";
 import { Reader } from "@destiny/core/wire/reader";
+import type { SbftShare } from "@destiny/protocols/sbft/messages";
+import { sbft } from "@destiny/protocols/sbft/sbft";
 import { expect, test } from "vitest";
 import { randomRuns } from "./random-runs.ts";
 

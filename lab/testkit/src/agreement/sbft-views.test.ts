@@ -1,7 +1,4 @@
 import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
-import { collectorsOf } from "@destiny/core/agreement/sbft/collectors";
-import { SbftViewChange } from "@destiny/core/agreement/sbft/messages";
-import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { headerClaim, newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
@@ -14,6 +11,9 @@ import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { collectorsOf } from "@destiny/protocols/sbft/collectors";
+import { SbftViewChange } from "@destiny/protocols/sbft/messages";
+import { sbft } from "@destiny/protocols/sbft/sbft";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 

@@ -1,7 +1,7 @@
-import { SbftShare } from "@destiny/core/agreement/sbft/messages";
-import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { MessageKind, type Vote } from "@destiny/core/wire/peers/messages";
+import { SbftShare } from "@destiny/protocols/sbft/messages";
+import { sbft } from "@destiny/protocols/sbft/sbft";
 import { agreementSuite, viewChangeSuite } from "./suites.ts";
 
 const words = {

@@ -2,7 +2,6 @@ import { AgreementCluster } from "@destiny/check/suites/agreement-cluster";
 import { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 import { PbftViewChange, viewChangeContent } from "@destiny/core/agreement/pbft/messages";
 import { pbft } from "@destiny/core/agreement/pbft/pbft";
-import { sbft } from "@destiny/core/agreement/sbft/sbft";
 import { ViewChange } from "@destiny/core/agreement/shared/trusted/messages";
 import { newViewClaim } from "@destiny/core/agreement/shared/untrusted/claims";
 import { PbftNewView } from "@destiny/core/agreement/shared/untrusted/messages";
@@ -14,6 +13,7 @@ import { MessageKind, Vote } from "@destiny/core/wire/peers/messages";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { sbft } from "@destiny/protocols/sbft/sbft";
 import { assert, test } from "vitest";
 
 // Replicas that run one instance and nothing else, brought to a moment at which a bug matters.

@@ -1,8 +1,8 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { encodeAnnouncement } from "@destiny/core/wire/attachments";
 import { DISK_ROUND, readingOf } from "@destiny/core/wire/peers/clock-reading";
 import { Forward } from "@destiny/core/wire/peers/forward";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { Simulation } from "../simulation.ts";
 import { keyOf } from "../time/stage.ts";
@@ -13,7 +13,7 @@ const FILE = { id: keyOf("file"), size: 5, type: "text/plain" };
 test.each(["destiny", "dqpbft", "single-pbft", "chained-hotstuff", "mirbft"])(
   "%s orders reports, and the service decides about downloads",
   (name) => {
-    const protocol = present(findProtocol(name), "a protocol");
+    const protocol = present(loadedProtocol(name), "a protocol");
     const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create() });
     const ann = cluster.addClient(0);
     const rival = cluster.addClient(1);
@@ -37,7 +37,7 @@ test.each(["destiny", "dqpbft", "single-pbft", "chained-hotstuff", "mirbft"])(
 );
 
 test("a primary cannot leave out reports while it orders the same members' clock readings", () => {
-  const protocol = present(findProtocol("single-pbft"), "a protocol");
+  const protocol = present(loadedProtocol("single-pbft"), "a protocol");
   const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create() });
   const { world } = cluster;
   const ann = cluster.addClient(0);
@@ -56,7 +56,7 @@ test("a primary cannot leave out reports while it orders the same members' clock
 });
 
 test("a primary cannot leave out reports while it orders the same members' reports on their disks", () => {
-  const protocol = present(findProtocol("single-pbft"), "a protocol");
+  const protocol = present(loadedProtocol("single-pbft"), "a protocol");
   let measurements = 0;
   const diskRoom = () => 2 ** (26 + (measurements++ % 5));
   const cluster = new Simulation({ protocol, n: 4, seed: 1, service: () => archive.create(), diskRoom });

@@ -1,4 +1,3 @@
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { collection } from "@destiny/core/service/collections/collection";
@@ -6,6 +5,7 @@ import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { textsOf } from "../time/diary.ts";
@@ -54,7 +54,7 @@ function upgraded(count: number): Service {
 const operationOf = (command: Uint8Array) => [encodeOperation(OperationKind.Command, command)];
 
 function start(name: string, count: number, options: Partial<SimulationOptions<Service>> = {}) {
-  const protocol = present(findProtocol(name), "a protocol");
+  const protocol = present(loadedProtocol(name), "a protocol");
   const n = protocol.faults(4).kind === "hybrid" ? 3 : 4;
   const cluster = new Simulation({
     protocol,
@@ -76,7 +76,7 @@ function start(name: string, count: number, options: Partial<SimulationOptions<S
   return { cluster, world, all: world.hosts.map((_, self) => self), status, remaining, runUntil, call };
 }
 
-test.each(CATALOGUE.map(({ name }) => name))(
+test.each(ALL_PROTOCOLS.map(({ name }) => name))(
   "%s: an idle cluster converts its entries, and then writes no slots",
   (name) => {
     const { world, all, status, remaining, call } = start(name, 7);

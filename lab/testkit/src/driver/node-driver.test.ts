@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Outbox } from "@destiny/core/effects/port";
-import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -18,6 +17,7 @@ import { type DriverStore, ReplicaDriver } from "@destiny/node/host/driver/repli
 import { Verifier } from "@destiny/node/host/driver/verifier";
 import { createMetrics } from "@destiny/node/observability/metrics";
 import { Store } from "@destiny/node/store/store";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { type Departure, type DriverBench, driverSuite } from "./driver-suite.ts";
 import { inProcessSigner } from "./in-process-signer.ts";

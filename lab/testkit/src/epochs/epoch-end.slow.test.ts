@@ -1,4 +1,4 @@
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -10,6 +10,7 @@ import { readyFields } from "@destiny/core/wire/members/ready";
 import { approvalStatement, requestStatement } from "@destiny/core/wire/statement";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import type { World } from "@destiny/simulator/cluster/world";
 import { expect, test } from "vitest";
 import { Simulation } from "../simulation.ts";
@@ -84,7 +85,7 @@ function endEpoch(protocol: Protocol, isLastDown = false) {
   return { simulation, writer, handovers };
 }
 
-test.each(CATALOGUE)("$name: the last Ready ends the epoch with one handover", (protocol) => {
+test.each(ALL_PROTOCOLS)("$name: the last Ready ends the epoch with one handover", (protocol) => {
   const { simulation, writer, handovers } = endEpoch(protocol);
   const { world } = simulation;
   expect(handovers.size).toBe(N);
@@ -108,7 +109,7 @@ test.each(CATALOGUE)("$name: the last Ready ends the epoch with one handover", (
 });
 
 test("a replica that has missed the end fetches the state, and restarts from it", () => {
-  const { simulation, handovers } = endEpoch(CATALOGUE[0] as Protocol, true);
+  const { simulation, handovers } = endEpoch(ALL_PROTOCOLS[0] as Protocol, true);
   const last = N - 1;
   simulation.restart(last);
   simulation.world.run(10 * SECOND);

@@ -1,4 +1,4 @@
-import { findProtocol, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import type { Effect } from "@destiny/core/effects/effects";
 import { type Digest, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
@@ -14,6 +14,7 @@ import { Milestones } from "@destiny/core/wire/peers/milestones";
 import { CheckpointProof, Status } from "@destiny/core/wire/peers/progress";
 import { FetchNodes, StateDeclined, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { LightDisk } from "@destiny/simulator/disk/light-disk";
 import { expect, test } from "vitest";
 import { Simulation } from "../simulation.ts";
@@ -25,7 +26,7 @@ const ROOT_NODE = [{ depth: 0, path: "" }];
 /** Three members, and a learner with the id 3 whose effects the test carries out at once. */
 class Stage {
   readonly simulation = new Simulation({
-    protocol: present(findProtocol("destiny"), "a protocol") as Protocol,
+    protocol: present(loadedProtocol("destiny"), "a protocol") as Protocol,
     n: N,
     seed: 1,
     parameters: { checkpointPeriod: 2 },

@@ -1,5 +1,4 @@
 import type { Protocol } from "@destiny/core/catalogue";
-import { CATALOGUE } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import type { Parameters } from "@destiny/core/parameters";
@@ -8,6 +7,7 @@ import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
 import { CheckpointSig } from "@destiny/core/wire/peers/progress";
 import { FetchNodes, StatePages } from "@destiny/core/wire/peers/state-transfer";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import type { Letter } from "@destiny/simulator/cluster/simulated-cluster";
 import { expect, test } from "vitest";
 import { Cluster, commandOf } from "../cluster.ts";
@@ -143,7 +143,7 @@ const bytesOf = (answers: readonly StatePages[]): number =>
 /** The fewest replicas of which one may fail. */
 const smallest = ({ faults }: Protocol): number => (faults(4).kind === "hybrid" ? 3 : 4);
 
-test.each(CATALOGUE)(
+test.each(ALL_PROTOCOLS)(
   "$name: a replica that was away beyond all logs fetches the state under load",
   (protocol) => {
     // Chained HotStuff waits for the late replica whenever that leads: it takes longer to get so far.

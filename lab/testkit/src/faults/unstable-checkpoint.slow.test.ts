@@ -1,10 +1,11 @@
 // A replica restarts from its newest checkpoint, even if that checkpoint is not stable. Peers cannot fetch
 // such a state, so the replica must still serve the stable state, and the slots above it from its log.
-import { CATALOGUE } from "@destiny/core/catalogue";
+
 import { UNSTABLE_MAX } from "@destiny/core/replica/checkpoints/transfer/snapshots";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { type Message, MessageKind } from "@destiny/core/wire/peers/messages";
 import { CheckpointProof, CheckpointSig } from "@destiny/core/wire/peers/progress";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { describe, expect, test } from "vitest";
 import { serve } from "../all-coordinators.ts";
 import { SECOND } from "../attacks/helpers.ts";
@@ -15,7 +16,7 @@ const FAULTY = 1;
 const LAGGING = 2;
 const MANY = 8;
 
-const CASES = CATALOGUE.map(({ name, faults }) => ({ name, n: faults(3).f === 1 ? 3 : 4 }));
+const CASES = ALL_PROTOCOLS.map(({ name, faults }) => ({ name, n: faults(3).f === 1 ? 3 : 4 }));
 
 /** The slots of all checkpoints for which a share has been sent. */
 function signed(cluster: Cluster): Set<number> {

@@ -1,6 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { CATALOGUE } from "@destiny/core/catalogue";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { editsOf, type PlantedBug } from "./planted-bug.ts";
 
 /** The unit tests that CI runs. */
@@ -9,7 +9,7 @@ const SOAK_TAG = /tags: \[?"soak"/;
 /** The tests that `agreementSuite` and `viewChangeSuite` register have their names here. */
 const SUITES = "lab/check/src/suites";
 
-const PROTOCOLS = CATALOGUE.flatMap(({ name }) => [name, name.replace("single-", "")]);
+const PROTOCOLS = ALL_PROTOCOLS.flatMap(({ name }) => [name, name.replace("single-", "")]);
 /** What tables of cases put into the names of tests: the names of protocols, and numbers. */
 const PARAMETER = new RegExp(`(?<![\\w-])(?:${PROTOCOLS.join("|")}|-?\\d+)(?![\\w-])`);
 

@@ -1,9 +1,9 @@
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { ClockAsk } from "@destiny/core/wire/peers/batch-reading";
 import { readingOf } from "@destiny/core/wire/peers/clock-reading";
 import { Forward } from "@destiny/core/wire/peers/forward";
 import { ExecProof } from "@destiny/core/wire/peers/messages";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 import type { Parcel } from "@destiny/simulator/network/network";
 import { describe, expect, test } from "vitest";
 import type { Submission } from "../simulated-client.ts";
@@ -18,7 +18,7 @@ const TOLERANCE_MILLIS = 1_000;
 type Cluster = Simulation<Diary>;
 
 function start(name: string, options: Partial<SimulationOptions<Diary>> = {}): Cluster {
-  const protocol = present(findProtocol(name), "a protocol");
+  const protocol = present(loadedProtocol(name), "a protocol");
   const n = protocol.faults(4).kind === "hybrid" ? 3 : 4;
   const cluster = new Simulation({ protocol, n, seed: 1, service: () => new Diary(), ...options });
   cluster.world.run(SECOND / 2);
@@ -51,7 +51,7 @@ function isReading({ content }: Parcel): boolean {
   return content instanceof Forward && readingOf(content.request) !== null;
 }
 
-describe.each(CATALOGUE.map(({ name }) => name))("%s", (name) => {
+describe.each(ALL_PROTOCOLS.map(({ name }) => name))("%s", (name) => {
   test("answers a command that reads the time, runs a scheduled one, and then writes no slots", () => {
     const cluster = start(name, { parameters: { replies: "proven" } });
     const { world } = cluster;

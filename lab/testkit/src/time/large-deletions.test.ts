@@ -1,4 +1,3 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { intervalOfPrefix, NO_BYTES } from "@destiny/core/key-value/bytes";
 import { type EtcdRequest, type EtcdStep, encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
@@ -19,6 +18,7 @@ import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import type { Anchor } from "@destiny/core/wire/peers/anchor";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Simulation } from "../simulation.ts";
 import { StoreInMemory } from "../state/store-in-memory.ts";
@@ -292,7 +292,7 @@ test.each([
 test("a replica that fetches the state in the middle of a deletion runs the remaining steps", () => {
   lowerLimits({ roundWork: 1, smallRoundWork: 1, stepBytes: 1 });
   const cluster = new Simulation({
-    protocol: present(findProtocol("destiny"), "a protocol"),
+    protocol: present(loadedProtocol("destiny"), "a protocol"),
     n: 3,
     seed: 1,
     retryMicros: 1_000_000,

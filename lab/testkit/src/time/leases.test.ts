@@ -1,11 +1,11 @@
 import { readFileSync } from "node:fs";
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodeRequest, type StoreRequest } from "@destiny/core/key-value/requests";
 import { decodeResult } from "@destiny/core/key-value/results";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { describe, expect, test } from "vitest";
 import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { request, Stage, timed } from "./stage.ts";
@@ -31,7 +31,7 @@ function leaseIn(
 /** Simulated replicas of the key-value store. */
 class Cluster extends Simulation<KeyValue> {
   constructor(options: Partial<SimulationOptions<KeyValue>> = {}) {
-    const protocol = present(findProtocol("destiny"), "a protocol");
+    const protocol = present(loadedProtocol("destiny"), "a protocol");
     super({ protocol, n: 3, seed: 1, service: () => new KeyValue(), retryMicros: SECOND, ...options });
     this.world.run(SECOND / 2);
   }
@@ -84,7 +84,7 @@ describe("in a cluster", () => {
   );
 
   test("leases keep their time when the clocks step one after the other", () => {
-    const cluster = new Cluster({ protocol: present(findProtocol("dqpbft"), "a protocol"), n: 4 });
+    const cluster = new Cluster({ protocol: present(loadedProtocol("dqpbft"), "a protocol"), n: 4 });
     const lease = cluster.grant(HOUR);
     const endsAt = cluster.world.wallTime + HOUR;
     for (const self of [3, 2, 1, 0]) {

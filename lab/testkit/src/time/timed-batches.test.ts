@@ -1,10 +1,10 @@
-import { CATALOGUE, findProtocol } from "@destiny/core/catalogue";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { ANSWERS_MAX } from "@destiny/core/replica/clock/clock-witness";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { ClockAnswer, ClockAsk } from "@destiny/core/wire/peers/batch-reading";
+import { ALL_PROTOCOLS, loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, test } from "vitest";
 import { Simulation, type SimulationOptions } from "../simulation.ts";
 import { Diary, diaryCommands } from "./diary.ts";
@@ -28,7 +28,7 @@ class Sites extends Simulation<CountingDiary> {
   answers = 0;
 
   constructor(name: string, options: Partial<SimulationOptions<CountingDiary>> = {}) {
-    const protocol = present(findProtocol(name), "a protocol");
+    const protocol = present(loadedProtocol(name), "a protocol");
     const n = protocol.faults(4).kind === "hybrid" ? 3 : 4;
     const latency = () => ({ micros: () => ROUND_TRIP / 2 });
     super({
@@ -61,7 +61,7 @@ class Sites extends Simulation<CountingDiary> {
   }
 }
 
-test.each(CATALOGUE.map(({ name }) => name))(
+test.each(ALL_PROTOCOLS.map(({ name }) => name))(
   "%s runs a command once, after an idle period and under load, and keeps a client's order",
   (name) => {
     const sites = new Sites(name);

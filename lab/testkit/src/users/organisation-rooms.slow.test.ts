@@ -7,7 +7,6 @@ import { UNMEASURED_LINKS } from "@destiny/core/kernel/peer-links";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { Assignments } from "@destiny/core/ordering/dqbft/assignments";
 import type { OrdererContext } from "@destiny/core/ordering/orderer";
-import { ReassignmentRouting } from "@destiny/core/ordering/reassignment-routing";
 import { defaultParameters } from "@destiny/core/parameters";
 import { START } from "@destiny/core/replica/base/order-position";
 import { type ClientRead, type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
@@ -31,6 +30,7 @@ import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { AssignRequest } from "@destiny/core/wire/peers/messages";
 import { Status } from "@destiny/core/wire/peers/progress";
 import { digestOf as hash } from "@destiny/crypto/hash/sha256";
+import { ReassignmentRouting } from "@destiny/protocols/shared/reassignment-routing";
 import { expect, test, vi } from "vitest";
 import { keyOf, request } from "../time/stage.ts";
 

@@ -1,4 +1,3 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { RequestHandler } from "@destiny/core/replica/intake/request-handler";
@@ -21,6 +20,7 @@ import { userRefusalIn } from "@destiny/core/wire/clients/user-refusal";
 import { AssignRequest } from "@destiny/core/wire/peers/messages";
 import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { Simulation } from "../simulation.ts";
 import { keyOf } from "../time/stage.ts";
@@ -33,7 +33,7 @@ const idOf = (name: string) => userIdOf(...(name.split("/", 2) as [string, strin
 
 /** Three replicas that know Ann's key. Replica 0 coordinates all clients. */
 function open(type: "list" | "anyone" = "list") {
-  const protocol = present(findProtocol("destiny"), "a protocol");
+  const protocol = present(loadedProtocol("destiny"), "a protocol");
   const cluster = new Simulation({
     protocol,
     n: 3,

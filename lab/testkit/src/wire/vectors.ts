@@ -1,11 +1,11 @@
 import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
-import { decodeFrame, encodeFrame } from "@destiny/core/frames";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { DecodeError } from "@destiny/core/wire/reader";
 import type { Hash } from "@destiny/core/wire/value";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import { expect, test } from "vitest";
 
 // Vectors are what samples encode to, as hexadecimal, in a JSON file. A difference breaks clusters of mixed releases, stored logs

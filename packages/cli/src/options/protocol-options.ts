@@ -6,6 +6,7 @@ import {
   fewestReplicas,
   findProtocol,
   type Protocol,
+  type ProtocolFacts,
 } from "@destiny/core/catalogue";
 import { COMPOSITIONS, type Composition } from "@destiny/core/own/definition";
 import { type Command, InvalidArgumentError, Option } from "commander";
@@ -20,7 +21,7 @@ export function isProtocolFile(text: string): boolean {
 }
 
 /** `--protocol` of a command that also takes a file. The command needs {@link takeProtocolFiles}. */
-export function protocolOrFileOption(named: readonly Protocol[] = CATALOGUE): Option {
+export function protocolOrFileOption(named: readonly ProtocolFacts[] = CATALOGUE): Option {
   const choices = `one of ${named.map(({ name }) => name).join(", ")}, or your own in a .ts, .js or .mjs file`;
   return new Option("-p, --protocol <name>", choices).argParser((text) => {
     if (isProtocolFile(text) || named.some(({ name }) => name === text)) return text;

@@ -1,7 +1,7 @@
+import { Fetching, type FetchingOptions } from "@destiny/protocols/hotstuff/fetching";
+import { Repair, type RepairOptions } from "@destiny/protocols/prime/repair";
 import { expect, test, vi } from "vitest";
 import { FaultModel } from "../kernel/fault-model.ts";
-import { Fetching, type FetchingOptions } from "./hotstuff/fetching.ts";
-import { Repair, type RepairOptions } from "./prime/repair.ts";
 import { Blame, type BlameOptions } from "./suspicion/blame.ts";
 import { Duty } from "./suspicion/stopwatches.ts";
 import type { WatchOptions } from "./suspicion/watch-options.ts";

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
+import { decodeFrame, encodeFrame, type Frame } from "@destiny/protocols/frames";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { decodeFrame, encodeFrame, type Frame } from "../frames.ts";
 import { COUNTER_MAX, REPLICAS_MAX } from "../kernel/ids.ts";
 import {
   type ClientMessage,

@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
+import { encodeFrame } from "@destiny/protocols/frames";
+import { SbftViewChange } from "@destiny/protocols/sbft/messages";
 import { expect, test } from "vitest";
 import { PbftViewChange, PreparedCertificate } from "../agreement/pbft/messages.ts";
-import { SbftViewChange } from "../agreement/sbft/messages.ts";
 import { NewView, ViewChange } from "../agreement/shared/trusted/messages.ts";
 import { PbftNewView } from "../agreement/shared/untrusted/messages.ts";
-import { encodeFrame } from "../frames.ts";
 import { FaultModel } from "../kernel/fault-model.ts";
 import { defaultParameters } from "../parameters.ts";
 import { LIMITS } from "./limits.ts";

@@ -1,7 +1,7 @@
+import { decodeFrame, encodeFrame, kindsWhere } from "@destiny/protocols/frames";
 import { bytes, digest, hash, pin, pinFrames } from "@destiny/testkit/wire/vectors";
 import { describe, expect, test } from "vitest";
 import { NewView, NewViewAck, ViewChange, ViewState } from "../agreement/shared/trusted/messages.ts";
-import { decodeFrame, encodeFrame, kindsWhere } from "../frames.ts";
 import { HeaderRelay, Need } from "../ordering/dqbft/messages.ts";
 import { type Claim, statementOf } from "./claim.ts";
 import {

@@ -12,10 +12,8 @@ export {
   type Superior,
   Verdict,
 } from "@destiny/core/agreement/agreement";
-export { hybster } from "@destiny/core/agreement/hybster/hybster";
 export { linearHybster } from "@destiny/core/agreement/linear-hybster/linear-hybster";
 export { type PbftOptions, pbft } from "@destiny/core/agreement/pbft/pbft";
-export { sbft } from "@destiny/core/agreement/sbft/sbft";
 export type { Protocol } from "@destiny/core/catalogue";
 export type { Effect, Job, JobResult, LogRecord, Share, Watermark } from "@destiny/core/effects/effects";
 export { Jobs } from "@destiny/core/effects/jobs";
@@ -34,7 +32,6 @@ export type {
 export { invariant, present } from "@destiny/core/kernel/invariant";
 export { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 export { dqbft } from "@destiny/core/ordering/dqbft/dqbft";
-export { mirbft } from "@destiny/core/ordering/mirbft/mirbft";
 export {
   type Batches,
   COMPOSITION,
@@ -49,10 +46,6 @@ export {
   type RulebookContext,
   type Saved,
 } from "@destiny/core/ordering/orderer";
-export { prime } from "@destiny/core/ordering/prime/prime";
-export { rcc } from "@destiny/core/ordering/rcc/rcc";
-export { single } from "@destiny/core/ordering/single/single";
-export { defineProtocol } from "@destiny/core/own/define-protocol";
 export {
   type AgreementDefinition,
   type Composition,
@@ -89,3 +82,10 @@ export {
 export { DecodeError, Reader } from "@destiny/core/wire/reader";
 export { type Hash, Value } from "@destiny/core/wire/value";
 export { Writer } from "@destiny/core/wire/writer";
+export { hybster } from "@destiny/protocols/hybster/hybster";
+export { mirbft } from "@destiny/protocols/mirbft/mirbft";
+export { defineProtocol } from "@destiny/protocols/own/define-protocol";
+export { prime } from "@destiny/protocols/prime/prime";
+export { rcc } from "@destiny/protocols/rcc/rcc";
+export { sbft } from "@destiny/protocols/sbft/sbft";
+export { single } from "@destiny/protocols/single/single";

@@ -1,10 +1,11 @@
-import { CATALOGUE, type Protocol } from "@destiny/core/catalogue";
+import type { Protocol } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { composeProtocol, isProtocolDefinition } from "@destiny/core/own/define-protocol";
 import type { Composition, ProtocolDefinition } from "@destiny/core/own/definition";
-import { registerProtocol } from "@destiny/core/own/register";
-import { tryProtocol } from "@destiny/core/own/try-protocol";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
+import { composeProtocol, isProtocolDefinition } from "@destiny/protocols/own/define-protocol";
+import { registerProtocol } from "@destiny/protocols/own/register";
+import { tryProtocol } from "@destiny/protocols/own/try-protocol";
 
 /** Which cluster runs a protocol. */
 export interface ClusterChoice {
@@ -31,10 +32,10 @@ export function fewestOf(faults: Protocol["faults"]): number {
 }
 
 function builtIn(name: string, compose: Composition | undefined): Protocol {
-  const found = CATALOGUE.find((protocol) => protocol.name === name);
+  const found = ALL_PROTOCOLS.find((protocol) => protocol.name === name);
   if (found === undefined)
     throw new ConfigurationError(
-      `no built-in protocol is called "${name}": choose one of ${CATALOGUE.map((each) => each.name).join(", ")}`,
+      `no built-in protocol is called "${name}": choose one of ${ALL_PROTOCOLS.map((each) => each.name).join(", ")}`,
     );
   if (compose !== undefined) throw new ConfigurationError(`${name} is a whole protocol: leave out compose`);
   return found;

@@ -6,9 +6,13 @@ import type { AgreementProtocol } from "@destiny/core/agreement/agreement";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
-import { agreementOf, faultsOfDefinition, isProtocolDefinition } from "@destiny/core/own/define-protocol";
 import type { AgreementDefinition, ProtocolDefinition } from "@destiny/core/own/definition";
-import { registerMessages } from "@destiny/core/own/register";
+import {
+  agreementOf,
+  faultsOfDefinition,
+  isProtocolDefinition,
+} from "@destiny/protocols/own/define-protocol";
+import { registerMessages } from "@destiny/protocols/own/register";
 import { type CheckOptions, check } from "./check.ts";
 import { seedsOf } from "./seeds.ts";
 import { simulate } from "./simulate.ts";

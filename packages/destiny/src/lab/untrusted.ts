@@ -5,10 +5,10 @@ export { sendProposal } from "@destiny/core/agreement/shared/catch-up";
 export type { Change, ChangeRules } from "@destiny/core/agreement/shared/untrusted/changes";
 export type { Instance } from "@destiny/core/agreement/shared/untrusted/instance";
 export type { Around, Phase } from "@destiny/core/agreement/shared/untrusted/phase";
+export { UntrustedSlot } from "@destiny/core/agreement/shared/untrusted/slot";
+export { UntrustedInstance } from "@destiny/core/agreement/shared/untrusted/untrusted-instance";
 export {
   type ReportingChange,
   ReportingChanges,
   type ReportRules,
-} from "@destiny/core/agreement/shared/untrusted/reporting-changes";
-export { UntrustedSlot } from "@destiny/core/agreement/shared/untrusted/slot";
-export { UntrustedInstance } from "@destiny/core/agreement/shared/untrusted/untrusted-instance";
+} from "@destiny/protocols/shared/reporting-changes";

@@ -1,4 +1,10 @@
-import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import {
+  CATALOGUE,
+  findProtocol,
+  LOADED_PROTOCOLS,
+  type Protocol,
+  type ProtocolFacts,
+} from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
@@ -57,7 +63,7 @@ export function checkGenesis(genesis: Genesis): void {
 }
 
 /** Looks up a protocol. For an unknown name, throws a {@link ConfigurationError} listing the known names. */
-export function protocolOf(name: string): Protocol {
+export function protocolOf(name: string): ProtocolFacts {
   const found = findProtocol(name);
   if (found !== undefined) return found;
   const names = CATALOGUE.map((protocol) => protocol.name);
@@ -67,15 +73,22 @@ export function protocolOf(name: string): Protocol {
 }
 
 /** The protocol of a genesis, built in or a user's. */
-export function protocolOfGenesis({ protocol, protocolFile }: Genesis): Protocol {
+export function protocolOfGenesis({ protocol, protocolFile }: Genesis): ProtocolFacts {
   return protocolFile === undefined ? protocolOf(protocol) : ownProtocolOf(protocol, protocolFile);
+}
+
+/** The protocol of a genesis with its code, which `loadClusterProtocol` has loaded. */
+export function loadedProtocolOf(genesis: Genesis): Protocol {
+  const loaded = LOADED_PROTOCOLS.get(genesis.protocol);
+  if (loaded === protocolOfGenesis(genesis)) return loaded;
+  throw new ConfigurationError(`this process has not loaded the protocol ${genesis.protocol}`);
 }
 
 /**
  * The fault model of n replicas that run this protocol and allow for `slow` slow replicas. Throws
  * {@link ConfigurationError} if the protocol does not support these numbers or would tolerate no fault.
  */
-export function faultsOf(named: string | Protocol, n: number, slow: number): FaultModel {
+export function faultsOf(named: string | ProtocolFacts, n: number, slow: number): FaultModel {
   const protocol = typeof named === "string" ? protocolOf(named) : named;
   if (slow > 0 && protocol.fastPath !== true) {
     throw new ConfigurationError(
@@ -116,9 +129,11 @@ export function provesReplies(genesis: Genesis): boolean {
   return repliesOf(protocolOfGenesis(genesis), genesis.parameters) === "proven";
 }
 
-function checkProvable(genesis: Genesis): void {
+/** Refuses slots that are too long for a proof. The protocol's own bound counts once its code is loaded. */
+export function checkProvable(genesis: Genesis): void {
   const { replicas, parameters } = genesis;
-  const entries = entriesMaxOf(protocolOfGenesis(genesis).ordering, replicas.length, parameters);
+  const { ordering } = LOADED_PROTOCOLS.get(genesis.protocol) ?? {};
+  const entries = entriesMaxOf(ordering ?? {}, replicas.length, parameters);
   if (entries <= ENTRIES || !provesReplies(genesis)) return;
   throw new ConfigurationError(
     `a slot could have ${entries} batches, and proofs can name ${ENTRIES}: lower disseminationWindow`,

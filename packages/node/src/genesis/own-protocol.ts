@@ -1,11 +1,11 @@
-import { CATALOGUE, findProtocol, type Protocol } from "@destiny/core/catalogue";
+import { CATALOGUE, findProtocol, type ProtocolFacts } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import type { Genesis, ProtocolFile } from "./genesis.ts";
 
 /** What the genesis of n replicas records of a user's protocol; undefined for a built-in protocol. */
-export function protocolFileOf(protocol: Protocol, n: number, slow: number): ProtocolFile | undefined {
+export function protocolFileOf(protocol: ProtocolFacts, n: number, slow: number): ProtocolFile | undefined {
   const { source, replies, fastPath } = protocol;
   if (source === undefined) return undefined;
   const { kind, c } = protocol.faults(n, slow);
@@ -29,17 +29,13 @@ export function protocolFileOf(protocol: Protocol, n: number, slow: number): Pro
 export function ownProtocolOf(
   name: string,
   { digest, faults, fixed, replies, fastPath }: ProtocolFile,
-): Protocol {
+): ProtocolFacts {
   const loaded = findProtocol(name);
   if (loaded?.source?.digest === digest) return loaded;
-  const create = (): never => {
-    throw new ConfigurationError(`the protocol ${name} is in a file that this process has not loaded`);
-  };
   return {
     name,
     summary: name,
     replies,
-    ordering: { name, messages: {}, create },
     faults: (n, slow) =>
       faults === "hybrid" ? FaultModel.hybrid(n) : FaultModel.byzantine(n, fixed?.c ?? slow),
     ...(fastPath === true && { fastPath }),

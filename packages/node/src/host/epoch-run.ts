@@ -24,7 +24,7 @@ import {
   openReplyShares,
   type ReplicaConfiguration,
 } from "../configuration/replica-configuration.ts";
-import { faultsOfGenesis, protocolOfGenesis } from "../genesis/check-genesis.ts";
+import { faultsOfGenesis, loadedProtocolOf } from "../genesis/check-genesis.ts";
 import { decodeDescription } from "../genesis/description.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
@@ -312,7 +312,7 @@ export class EpochRun {
       },
     };
     const checked = openReplayCheck(life, configuration, { store, service: services.open(epoch), log });
-    const { ordering, replies } = protocolOfGenesis(epoch);
+    const { ordering, replies } = loadedProtocolOf(epoch);
     this.#diskWatch = new DiskWatch({ ...configuration, store, log });
     life.onStop(async () => this.#diskWatch?.stop());
     const options = {

@@ -1,11 +1,11 @@
 import { pathToFileURL } from "node:url";
 import { asError } from "@destiny/core/kernel/thrown";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
-import { ORDERER_METHODS } from "@destiny/core/own/check-definition";
 import { OWN_MESSAGE_KINDS } from "@destiny/core/own/definition";
 import { VOTE } from "@destiny/core/wire/peers/common-codecs";
 import type { MessageTable } from "@destiny/core/wire/peers/message-table";
 import { DecodeError } from "@destiny/core/wire/reader";
+import { ORDERER_METHODS } from "@destiny/protocols/own/check-definition";
 
 /**
  * The number of the running call into a user's protocol, or 0 between calls. The watchdog's thread reads it.

@@ -1,13 +1,20 @@
 import { dirname, resolve } from "node:path";
+import { LOADED_PROTOCOLS } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { readProtocolMemory, writeProtocolMemory } from "../configuration/protocol-memory.ts";
+import { checkProvable } from "../genesis/check-genesis.ts";
 import type { Genesis } from "../genesis/genesis.ts";
 import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
 
 const DIGEST_DIGITS_SHOWN = 12;
 
+/** Loads the code and the messages of the protocols that only serve for comparisons. */
+export async function loadComparisonProtocols(): Promise<void> {
+  await import("@destiny/protocols/catalogue");
+}
+
 /**
- * Loads the user's protocol that a replica's genesis records, if it records one. The file is the `named` one,
+ * Loads the protocol that a replica's genesis names. The file of a user's protocol is the `named` one,
  * or else the one that the replica's folder or the cluster's folder around it remembers. Throws
  * {@link ConfigurationError}, before any of the file's code runs, if the file is not the cluster's.
  */
@@ -17,7 +24,8 @@ export async function loadClusterProtocol(
 ): Promise<void> {
   const { protocol, protocolFile } = genesis;
   if (protocolFile === undefined) {
-    if (named === undefined) return;
+    if (!LOADED_PROTOCOLS.has(protocol)) await loadComparisonProtocols();
+    if (named === undefined) return checkProvable(genesis);
     throw new ConfigurationError(`the cluster runs the built-in protocol ${protocol}: leave out --protocol`);
   }
   const own = named === undefined ? readProtocolMemory(directory) : undefined;

@@ -1,11 +1,11 @@
 import { type ResolveHookSync, registerHooks } from "node:module";
 import { resolve } from "node:path";
-import { OWN_PROTOCOLS, type Protocol } from "@destiny/core/catalogue";
+import { LOADED_PROTOCOLS, type Protocol } from "@destiny/core/catalogue";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { composeProtocol, isProtocolDefinition } from "@destiny/core/own/define-protocol";
 import type { Composition, ProtocolDefinition } from "@destiny/core/own/definition";
-import { registerProtocol } from "@destiny/core/own/register";
-import { tryProtocol } from "@destiny/core/own/try-protocol";
+import { composeProtocol, isProtocolDefinition } from "@destiny/protocols/own/define-protocol";
+import { registerProtocol } from "@destiny/protocols/own/register";
+import { tryProtocol } from "@destiny/protocols/own/try-protocol";
 import { importModule } from "@destiny/runtime/loading/load-service";
 import { blame, blaming, placeIn } from "./blame.ts";
 import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
@@ -40,7 +40,7 @@ export async function loadProtocol(path: string, composition?: Composition): Pro
       : undefined;
   const definition = definitionIn(file, await importModule(file, describe));
   const compose = definition.agreement === undefined ? composition : (composition ?? "single");
-  const known = [...OWN_PROTOCOLS.values()].find(
+  const known = [...LOADED_PROTOCOLS.values()].find(
     ({ source }) => source?.file === file && source.compose === compose,
   );
   if (known !== undefined) return known;

@@ -14,7 +14,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import type { ReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
-import { protocolOfGenesis } from "@destiny/node/genesis/check-genesis";
+import { loadedProtocolOf } from "@destiny/node/genesis/check-genesis";
 import { epochOf, firstStateOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { FrameCache } from "@destiny/node/host/driver/frames";
@@ -93,7 +93,7 @@ class LoneReplica {
     { nodes }: Store,
     options: Pick<ReplicaOptions, "self" | "service" | "convert" | "onResults">,
   ) {
-    const { ordering, replies } = protocolOfGenesis(genesis);
+    const { ordering, replies } = loadedProtocolOf(genesis);
     const create: OrderingProtocol["create"] = (context) => {
       this.#superior = context.superior;
       return ordering.create(context);

@@ -1,5 +1,5 @@
-import { findProtocol } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { shownAs } from "../../experiments/protocols.ts";
 import { PAPER_SIZES } from "../../experiments/specification.ts";
 import type { LineName } from "../evidence.ts";
@@ -43,7 +43,7 @@ function lead(replicas: number): Quantity {
 function waitedFor(replicas: number): Quantity {
   return (evidence) => {
     const { crashed } = evidence.line(withF(names.DESTINY, replicas));
-    const { quorum } = present(findProtocol(names.DESTINY), "Destiny").faults(replicas);
+    const { quorum } = present(loadedProtocol(names.DESTINY), "Destiny").faults(replicas);
     return quorum / (replicas - crashed);
   };
 }

@@ -68,9 +68,9 @@ export const ONCE_FOUND_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: SOURCE,
     protocol: "chained-hotstuff",
     replicas: 5,
-    file: "packages/core/src/ordering/hotstuff/chain.ts",
+    file: "lab/protocols/src/hotstuff/chain.ts",
     find: "return isHidden && committed",
     replace: "return false && committed",
-    test: ["packages/core/src/ordering/hotstuff/chain.test.ts", "the proof of a commit"],
+    test: ["lab/protocols/src/hotstuff/chain.test.ts", "the proof of a commit"],
   },
 });

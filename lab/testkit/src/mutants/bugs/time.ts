@@ -159,10 +159,10 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "reading-delayed-by-replays": {
     title: "takes a replayed request for progress: a primary leaves out a reading for ever",
     source: SOURCE,
-    file: "packages/core/src/ordering/suspicion/awaited-requests.ts",
+    file: "lab/protocols/src/shared/awaited-requests.ts",
     find: "timestamp <= (this.#staleTimestamps.get(client) ?? timestamp)",
     replace: "!this.#expectedTimestamps.has(client)",
-    test: ["packages/core/src/ordering/suspicion/awaited-requests.test.ts", "a request that has executed"],
+    test: ["lab/protocols/src/shared/awaited-requests.test.ts", "a request that has executed"],
   },
   "read-share-without-budget": {
     title: "answers any number of a peer's questions",

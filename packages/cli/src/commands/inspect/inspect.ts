@@ -5,6 +5,7 @@ import { MessageKind } from "@destiny/core/wire/peers/messages";
 import { readEpochs } from "@destiny/node/configuration/chain-files";
 import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
+import { loadComparisonProtocols } from "@destiny/node/protocols/cluster-protocol";
 import { type Inspection, inspectStore } from "@destiny/node/store/inspection";
 import { isThere } from "@destiny/system/files/read-text";
 import { Command } from "commander";
@@ -28,6 +29,8 @@ export function inspectCommand(): Command {
 }
 
 async function inspect(folder: string, { json }: { readonly json?: true }): Promise<void> {
+  // The log's records may be of any built-in protocol.
+  await loadComparisonProtocols();
   let before = 0;
   const found = await inspectStore(dataFolderOf(folder), (epoch) => {
     before = slotsBefore(folder, epoch);

@@ -1,6 +1,6 @@
+import { kindsWhere } from "@destiny/protocols/frames";
 import { bytes, digest, hash, pinFrames } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
-import { kindsWhere } from "../../frames.ts";
 import { Anchor } from "../../wire/peers/anchor.ts";
 import { Certificate, type Message, MessageKind, Proposal, Vote } from "../../wire/peers/messages.ts";
 import { CheckpointProof } from "../../wire/peers/progress.ts";

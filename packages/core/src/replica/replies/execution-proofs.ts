@@ -38,7 +38,11 @@ export interface ExecutionProofsOptions {
 }
 
 /** The most entries that one slot of this ordering can have. */
-export function entriesMaxOf(ordering: OrderingProtocol, n: number, parameters: Parameters): number {
+export function entriesMaxOf(
+  ordering: Pick<OrderingProtocol, "entriesMax">,
+  n: number,
+  parameters: Parameters,
+): number {
   // Most slots hold a list of references, or one round with an entry for each instance.
   return Math.max(parameters.orderEntriesMax, n, ordering.entriesMax?.(n, parameters) ?? 0);
 }

@@ -2,7 +2,6 @@ import { randomBytes } from "node:crypto";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { findProtocol } from "@destiny/core/catalogue";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
@@ -27,6 +26,7 @@ import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { ThreshSign } from "@destiny/signer/counters/threshsign";
 import { inProcessSigner } from "@destiny/testkit/driver/in-process-signer";
 import { afterEach, expect, test, vi } from "vitest";
@@ -42,7 +42,7 @@ const backend = openBls(() => {});
 const queue = new CheckQueue(backend);
 const ed25519 = openEd25519();
 const signatures = new SignatureVerifier(ed25519);
-const protocol = present(findProtocol("destiny"), "destiny is in the catalogue");
+const protocol = present(loadedProtocol("destiny"), "destiny is in the catalogue");
 const cleanups: (() => void | Promise<void>)[] = [];
 
 afterEach(async () => {

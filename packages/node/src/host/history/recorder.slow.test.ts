@@ -1,10 +1,10 @@
-import { CATALOGUE } from "@destiny/core/catalogue";
 import { present } from "@destiny/core/kernel/invariant";
 import { Request } from "@destiny/core/wire/clients/request";
 import { encodeBatch, hashingRequestsOnce, noop, requestsOf } from "@destiny/core/wire/peers/batch";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { Replay } from "@destiny/operator/history/replay";
 import { ScratchNodes } from "@destiny/operator/history/scratch-nodes";
+import { ALL_PROTOCOLS } from "@destiny/protocols/catalogue";
 import { Cluster, Ledger } from "@destiny/testkit/cluster";
 import { expect, test } from "vitest";
 import { bodyAt, FRAME_HEAD_BYTES, frameEnd } from "../../store/audit/frame.ts";
@@ -36,7 +36,7 @@ class Log {
   }
 }
 
-test.each(CATALOGUE.map(({ name }) => name))(
+test.each(ALL_PROTOCOLS.map(({ name }) => name))(
   "under %s all replicas record one history, which replays",
   (name) => {
     const logs = Array.from({ length: 4 }, () => new Log());

@@ -1,9 +1,9 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const FOLDER = "packages/core/src/ordering/dispel";
-const BROADCAST = "packages/core/src/ordering/reliable-broadcast.ts";
+const FOLDER = "lab/protocols/src/dispel";
+const BROADCAST = "lab/protocols/src/shared/reliable-broadcast.ts";
 const TALLIES = "packages/core/src/ordering/tallies.ts";
-const BROADCAST_TEST = "packages/core/src/ordering/reliable-broadcast.test.ts";
+const BROADCAST_TEST = "lab/protocols/src/shared/reliable-broadcast.test.ts";
 const CONSENSUS = `${FOLDER}/binary-consensus.ts`;
 const CONSENSUS_TEST = `${FOLDER}/binary-consensus.test.ts`;
 const REPAIR_TEST = "lab/testkit/src/dispel-repair.slow.test.ts";

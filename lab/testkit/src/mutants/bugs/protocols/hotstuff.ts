@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const FOLDER = "packages/core/src/ordering/hotstuff";
+const FOLDER = "lab/protocols/src/hotstuff";
 const CHAIN = `${FOLDER}/chain.ts`;
 const VOTER = `${FOLDER}/voter.ts`;
 const DEMAND = `${FOLDER}/demand.ts`;

@@ -1,9 +1,9 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const PHASE = "packages/core/src/agreement/hybster/commit-phase.ts";
-const CHECKS = "packages/core/src/agreement/hybster/checks.ts";
-const PHASE_TEST = "packages/core/src/agreement/hybster/commit-phase.test.ts";
-const CHECKS_TEST = "packages/core/src/agreement/hybster/checks.test.ts";
+const PHASE = "lab/protocols/src/hybster/commit-phase.ts";
+const CHECKS = "lab/protocols/src/hybster/checks.ts";
+const PHASE_TEST = "lab/protocols/src/hybster/commit-phase.test.ts";
+const CHECKS_TEST = "lab/protocols/src/hybster/checks.test.ts";
 const RULES_TEST = "lab/testkit/src/agreement/hybster-rules.test.ts";
 const SUITE = "lab/testkit/src/agreement/hybster.slow.test.ts";
 

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const FOLDER = "packages/core/src/ordering/mirbft";
+const FOLDER = "lab/protocols/src/mirbft";
 const ORDERER = `${FOLDER}/mirbft.ts`;
 const SCHEDULE = `${FOLDER}/schedule.ts`;
 const ORDERER_TEST = `${FOLDER}/mirbft.test.ts`;

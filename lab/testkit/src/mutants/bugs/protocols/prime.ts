@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const FOLDER = "packages/core/src/ordering/prime";
+const FOLDER = "lab/protocols/src/prime";
 const PRE_ORDERING = `${FOLDER}/pre-ordering.ts`;
 const PRE_ORDERING_TEST = `${FOLDER}/pre-ordering.test.ts`;
 const BOUNDS = `${FOLDER}/bounds.ts`;

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const FOLDER = "packages/core/src/ordering/rcc";
+const FOLDER = "lab/protocols/src/rcc";
 const CONTRIBUTION = `${FOLDER}/contribution.ts`;
 const LANE = `${FOLDER}/lane.ts`;
 const ROUNDS = `${FOLDER}/rounds.ts`;

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../../planted-bug.ts";
 
-const SBFT_FOLDER = "packages/core/src/agreement/sbft";
+const SBFT_FOLDER = "lab/protocols/src/sbft";
 const CHOOSE = `${SBFT_FOLDER}/choose.ts`;
 const CHOOSE_TEST = `${SBFT_FOLDER}/choose.test.ts`;
 const CHECKS = `${SBFT_FOLDER}/checks.ts`;

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import { expect, test } from "vitest";
-import { decodeFrame, encodeFrame } from "../../../frames.ts";
 import { LIMITS } from "../../../wire/limits.ts";
 import { FetchBodies } from "../../../wire/peers/catch-up.ts";
 import { MessageKind, Proposal } from "../../../wire/peers/messages.ts";

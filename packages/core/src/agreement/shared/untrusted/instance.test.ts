@@ -1,3 +1,4 @@
+import { sbft } from "@destiny/protocols/sbft/sbft";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
@@ -6,7 +7,6 @@ import { Anchor } from "../../../wire/peers/anchor.ts";
 import { CheckpointProof } from "../../../wire/peers/progress.ts";
 import { type AgreementContext, type AgreementProtocol, GENESIS_MEMBERS } from "../../agreement.ts";
 import { pbft } from "../../pbft/pbft.ts";
-import { sbft } from "../../sbft/sbft.ts";
 
 const NOTHING = new Uint8Array(0);
 const COVERED = 25;

@@ -1,8 +1,8 @@
 import { hash } from "node:crypto";
+import { encodeFrame } from "@destiny/protocols/frames";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
-import { encodeFrame } from "../../../frames.ts";
 import { ROOT } from "../../../kernel/ids.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import type { Branch } from "../../../state-tree/node.ts";

@@ -1,9 +1,9 @@
 import { hash as nodeHash } from "node:crypto";
+import { decodeFrame, encodeFrame } from "@destiny/protocols/frames";
 import { expect, test, vi } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Jobs } from "../../../effects/jobs.ts";
 import { Port } from "../../../effects/port.ts";
-import { decodeFrame, encodeFrame } from "../../../frames.ts";
 import { FaultModel } from "../../../kernel/fault-model.ts";
 import { BULK_BYTES_MIN } from "../../../kernel/flow.ts";
 import { ROOT } from "../../../kernel/ids.ts";
