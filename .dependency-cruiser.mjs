@@ -187,7 +187,8 @@ export default {
     },
     {
       name: "comparison-protocols-are-strangers",
-      comment: "A comparison protocol imports no other, except the ordering of one primary; what two share is shared/.",
+      comment:
+        "A comparison protocol imports no other, except the ordering of one primary; what two share is shared/.",
       severity: "error",
       from: { path: "^lab/protocols/src/(?!own/)([^/]+)/", pathNot: TESTS },
       to: { path: "^lab/protocols/src/", pathNot: "^lab/protocols/src/($1|shared|single)/" },

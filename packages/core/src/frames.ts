@@ -12,6 +12,7 @@ import { Writer } from "./wire/writer.ts";
 
 const entries: (MessageEntry | undefined)[] = [];
 const served: MessageKind[] = [];
+const proofs: MessageKind[] = [];
 const states: MessageKind[] = [];
 
 /**
@@ -27,9 +28,7 @@ export const MESSAGES: readonly (MessageEntry | undefined)[] = entries;
 export const SERVED_KINDS: readonly MessageKind[] = served;
 
 /** The proofs among {@link SERVED_KINDS}. */
-export const SERVED_PROOF_KINDS: readonly MessageKind[] = served.filter(
-  (kind) => MESSAGES[kind]?.log === "proof",
-);
+export const SERVED_PROOF_KINDS: readonly MessageKind[] = proofs;
 
 /**
  * Kinds of which the log keeps one record per instance, under sequence number 0, whatever the watermark is.
@@ -53,7 +52,8 @@ export function addMessages(table: MessageTable): void {
   const last = Math.max(...Object.keys(merged).map(Number));
   for (let kind = 0; kind <= last; kind += 1) entries[kind] = merged[kind];
   const kept = (as: MessageEntry["log"]): readonly MessageKind[] => kindsWhere(({ log }) => log === as);
-  served.splice(0, served.length, ...kept("value"), ...kept("proof"));
+  proofs.splice(0, proofs.length, ...kept("proof"));
+  served.splice(0, served.length, ...kept("value"), ...proofs);
   states.splice(0, states.length, ...kept("state"));
 }
 

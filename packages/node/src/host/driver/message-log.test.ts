@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { encodeFrame } from "@destiny/core/frames";
 import { Request } from "@destiny/core/wire/clients/request";
 import { encodeBatch, hashingRequestsOnce } from "@destiny/core/wire/peers/batch";
-import { MessageKind, NOTHING, Proposal } from "@destiny/core/wire/peers/messages";
+import { MessageKind, NOTHING, Proposal, Vote } from "@destiny/core/wire/peers/messages";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, onTestFinished, test } from "vitest";
 import { Store } from "../../store/store.ts";
@@ -30,13 +30,17 @@ function certified(draft: Proposal): Proposal {
   });
 }
 
+function newStoreOptions() {
+  const dir = mkdtempSync(join(tmpdir(), "destiny-log-"));
+  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
+  return { dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1 << 26, failed: () => {} };
+}
+
 /**
  * Logs the Prepares in one slot, and returns what a restart and a peer get, and the bytes given to the store.
  */
 async function logged(prepares: readonly Proposal[]) {
-  const dir = mkdtempSync(join(tmpdir(), "destiny-log-"));
-  onTestFinished(() => rmSync(dir, { recursive: true, force: true }));
-  const options = { dir, cluster: "c".repeat(32), replica: 0, historyBytesMax: 1 << 26, failed: () => {} };
+  const options = newStoreOptions();
   const first = await Store.open(options);
   const writer = new MessageLog(first, new FrameCache(), HASH);
   for (const message of prepares) writer.append({ instance: INSTANCE, seq: SEQ, message }, false);
@@ -78,4 +82,20 @@ test.each([
   ["a Prepare whose draft was replaced", [draftOf(1), certified(draftOf(2, 1)), certified(draftOf(1))]],
 ])("the Prepare that was logged last is the one that is read: %s", async (_, prepares) => {
   expect((await logged(prepares)).digests).toEqual(twice(prepares.at(-1) as Proposal));
+});
+
+test("a peer that wants no values gets the proofs of old slots", async () => {
+  const options = newStoreOptions();
+  const store = await Store.open(options);
+  const log = new MessageLog(store, new FrameCache(), HASH);
+  const prepare = certified(draftOf(1));
+  const proof = new Vote({ ...prepare, kind: MessageKind.PbftDecided, share: NOTHING });
+  for (const message of [prepare, proof]) log.append({ instance: INSTANCE, seq: SEQ, message }, false);
+  await store.close();
+
+  const reopened = await Store.open(options);
+  const request = { instance: INSTANCE, to: 1, first: SEQ, last: SEQ, values: false };
+  const served = [...new MessageLog(reopened, new FrameCache(), HASH).history(request)];
+  await reopened.close();
+  expect(served.map(({ frame }) => digestOf(frame))).toEqual([digestOf(encodeFrame(INSTANCE, proof))]);
 });
