@@ -121,7 +121,7 @@ export async function termsOf(
     program,
     pinProgram,
     access,
-    parameters: { ...parameters, slowReplicas: isTyped("slow") ? options.slow : undefined },
+    parameters: isTyped("slow") ? parameters : { replies: options.replies, ...quota },
     keepKeys: options.keepKeys,
     name: isTyped("name") ? name : undefined,
     ...clientsPlan(options),
