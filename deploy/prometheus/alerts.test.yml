@@ -319,6 +319,36 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyQuotaNearlyUsed fires in the reserve
+    interval: 1m
+    input_series:
+      - { series: 'destiny_reserve_used_ratio{job="destiny",instance="a"}', values: 0.1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyQuotaNearlyUsed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyPlainStateNearlyFull fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_plain_state_used_ratio{job="destiny",instance="a"}', values: 0.9x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyPlainStateNearlyFull",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyPlainStateNearlyFull stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_plain_state_used_ratio{job="destiny",instance="a"}', values: 0.7x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyPlainStateNearlyFull",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyShareNearlyUsed fires
     interval: 1m
     input_series:

@@ -103,12 +103,19 @@ groups:
           summary: A replica has too little processor time
           description: The event loop is more than 50 ms late.
       - alert: DestinyQuotaNearlyUsed
-        expr: destiny_state_bytes / destiny_state_quota_bytes > 0.8
+        expr: destiny_state_bytes / destiny_state_quota_bytes > 0.8 or destiny_reserve_used_ratio > 0
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: The state takes more than 80% of its quota
+          summary: The state takes more than 80% of its quota, or has reached its reserve
           description: Delete data, or raise the quota with destiny quota.
+      - alert: DestinyPlainStateNearlyFull
+        expr: destiny_plain_state_used_ratio > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: A plain state takes more than 80% of its limit
+          description: Delete data, or move the state into collections with an upgrade.
       - alert: DestinyShareNearlyUsed
         expr: destiny_share_used_ratio > 0.8
         for: 1m
@@ -136,7 +143,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Writes are refused for lack of room
-          description: The quota, a client's share or the disks are full. See destiny quota.
+          description: The quota, a client's part of its reserve, a share, a plain state or the disks are full. See destiny quota.
       - alert: DestinyClocksDisagree
         expr: destiny_clocks_disagree == 1
         for: 1m

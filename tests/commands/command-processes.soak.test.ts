@@ -33,7 +33,7 @@ const CASES: Record<string, () => [args: string[], printed: RegExp]> = {
   verify: () => [[proof], /^The proof is valid/],
   status: () => [["--json"], /"answering": [1-4]/],
   data: () => [[], /greeting/],
-  quota: () => [[], /^the state .* none$/m],
+  quota: () => [[], /^the state .* 64 GiB$/m],
   clients: () => [["list"], /admits anyone/],
   access: () => [[], /no access rules/],
   history: () => [[], /history/i],

@@ -154,7 +154,6 @@ test("a later client.json alone shows who has left and the present sealing keys"
   expect(under("is not signed")).toContain(after.sealing);
   expect(stdout).toContain("--from EXPORT --cluster");
   expect(stdout).toMatch(/^Compare this identity .*\n\nidentity +[0-9a-f]{64}\n/);
-  expect(stdout).toMatch(/\nquota +none, so one client can fill all disks/);
   const { client } = JSON.parse(readFileSync(cards[0] ?? "", "utf8")).organisation;
   expect(stdout).toContain(before.client);
   expect(stdout).not.toContain(client);

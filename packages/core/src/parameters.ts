@@ -1,6 +1,6 @@
 import type { Micros, SequenceNumber } from "./kernel/ids.ts";
 import { invariant } from "./kernel/invariant.ts";
-import { NEWEST_FEATURE_LEVEL } from "./kernel/rules.ts";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "./kernel/rules.ts";
 
 /** The kinds of stored bytes that the parameter `retention` limits. */
 export const RETAINED_KINDS = ["compacted", "events", "replies", "idempotency", "log", "audit"] as const;
@@ -107,7 +107,8 @@ export interface Parameters {
   /** Size of the newest events that are kept; 1 GiB if absent. Up to an eighth more is stored. */
   readonly eventBytesKept?: number | undefined;
   /**
-   * The size beyond which no command may grow the service's state; unlimited if absent.
+   * The size beyond which no command may grow the service's state; unlimited if absent. Its last part is a
+   * [reserve](../storage.md#the-quota-and-its-reserve), which no client or organisation can take alone.
    */
   readonly quotaBytes?: number | undefined;
   /**
@@ -231,10 +232,15 @@ const CHECKPOINT_BYTES = 33_554_432;
 /**
  * The parameters of a new cluster of `n` real replicas; `chosen` win. A small cluster gets the longest
  * checkpoint period that trusted subsystems allow, and earlier checkpoints under load, unless `chosen` has a
- * window or a period.
+ * window or a period. A chosen `quotaBytes` that is undefined means no quota.
  */
 export function newClusterParameters(n: number, chosen: Partial<Parameters> = {}): Parameters {
-  const parameters = { ...defaultParameters(n), ...chosen };
+  const { quotaBytes, ...others } = {
+    quotaBytes: defaultQuotaOf(chosen),
+    ...defaultParameters(n),
+    ...chosen,
+  };
+  const parameters = { ...others, ...(quotaBytes !== undefined && { quotaBytes }) };
   const hasOwnSizes =
     (chosen.checkpointPeriod ?? chosen.orderWindow ?? chosen.disseminationWindow) !== undefined;
   if (hasOwnSizes || n > LONG_PERIOD_REPLICAS_MAX) return parameters;
@@ -245,6 +251,10 @@ export function newClusterParameters(n: number, chosen: Partial<Parameters> = {}
     checkpointPeriod: REISSUED_MAX / 2,
     checkpointBytes: chosen.checkpointBytes ?? CHECKPOINT_BYTES,
   };
+}
+
+function defaultQuotaOf({ featureLevel = NEWEST_FEATURE_LEVEL }: Partial<Parameters>): number | undefined {
+  return rulesOf({ featureLevel }).reserves ? DEFAULT_QUOTA_BYTES : undefined;
 }
 
 /** Defaults for a cluster of `n` on a local network, as simulations use them; `overrides` win. */

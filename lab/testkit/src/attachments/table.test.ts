@@ -84,7 +84,7 @@ test("uploads expire in bounded steps, equally after a restart, and taken attach
 
 test.each([
   ["share", { shares: { [toHex(keyOf("ann"))]: 1_500 } }],
-  ["quota", { quotaBytes: 1_900 }],
+  ["quota", { quotaBytes: 1_900, shareBytes: 2 ** 30 }],
 ])("attachments count against the %s, and an erasure frees it", (limit, parameters) => {
   const { log, run } = open("ab", parameters);
   const next = fileOf("next", 500);
@@ -93,6 +93,26 @@ test.each([
   expect(run("erase")).toBe("true");
   expect(log.table.totals).toMatchObject({ count: 0, bytes: 0, chargedBytes: recordBytes });
   expect(log.announce("ann", next).ok).toBe(true);
+});
+
+test("uploads leave other callers a part of the reserve, and an erasure or an expiry gives the room back", () => {
+  const log = new DecidedLog([..."abc"], { quotaBytes: 640_000 });
+  const files = Array.from({ length: 64 }, (_, at) => fileOf(`${at}`, 10_000 - recordBytes));
+  const fitting = files.filter((file) => {
+    if (!log.announce("ann", file).ok) return false;
+    for (const holder of "ab") log.report(holder, [file.id]);
+    return log.call("ann", commandOn("keep", file)).ok;
+  });
+  expect(fitting).toHaveLength(56);
+  const [own, other] = ["own", "other"].map((name) => fileOf(name, 9_000)) as [typeof FILE, typeof FILE];
+  expect(textOf(log.announce("ann", own))).toContain("the remaining room is reserved");
+  expect(textOf(log.call("ann", commandOn("erase", fitting[0] ?? FILE)))).toBe("true");
+  expect([log.announce("ann", own).ok, log.announce("bob", other).ok]).toEqual([true, true]);
+  const charged = () => log.stage.state.quota.status.reserve?.parties[0]?.bytes ?? 0;
+  const before = charged();
+  log.clock += expiryMillis + 1;
+  log.agree();
+  expect(charged()).toBeLessThan(before - 15_000);
 });
 
 test("a command that the share refuses takes nothing", () => {

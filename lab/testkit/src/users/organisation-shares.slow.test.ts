@@ -16,7 +16,7 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { PagedMap } from "@destiny/core/service/storage/paged-map";
 import { SESSION_BYTES, USER_PREFIX } from "@destiny/core/wire/clients/client-id";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
-import { organisationIdOf, userIdOf } from "@destiny/core/wire/clients/user-id";
+import { accountOf, organisationIdOf, userIdOf } from "@destiny/core/wire/clients/user-id";
 import { encodeUserOperation } from "@destiny/core/wire/clients/user-operations";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -183,7 +183,7 @@ test("a share of the state, the events and the log holds for the whole organisat
 });
 
 test("an organisation writes at one pace, and is one writer of kept events", () => {
-  const pace = new WritePace();
+  const pace = new WritePace(accountOf);
   const { shares } = open({}, () => new KeyValue()).state.events;
   const users = STAFF.map((name) => userIdOf("acme", name, digestOf));
   for (const user of users) pace.add(user, 0.1);

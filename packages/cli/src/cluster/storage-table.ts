@@ -1,6 +1,8 @@
+import { STRANGERS } from "@destiny/core/replica/state/quota/parties";
 import { quoteName } from "@destiny/node/genesis/client-names";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { organisationsById } from "@destiny/node/genesis/issuers";
+import { idOfOrganisation, organisationsById } from "@destiny/node/genesis/issuers";
+import { ownersIn } from "@destiny/node/genesis/key-list";
 import { newestQuotaOf } from "@destiny/node/live/quota-warnings";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { formatBytes } from "@destiny/system/files/format-bytes";
@@ -67,6 +69,26 @@ export function ownerTable(reports: readonly StatusReport[], genesis: Genesis): 
     ...Object.values(OWNED).map((field) => text(field === "bytes" && !each.shareBytes ? null : each[field])),
   ]);
   return rows.length === 0 ? "" : formatTable(["client", ...Object.keys(OWNED)], rows);
+}
+
+const RESERVE_OF = { quota: "the quota", disks: "the disks", plain: "the plain state" };
+
+/** What each party has stored in the reserve; empty while the data has not reached it. */
+export function reserveTable(reports: readonly StatusReport[], genesis: Genesis): string {
+  const reserve = newestQuotaOf(reports)?.reserve;
+  if (reserve === undefined) return "";
+  const names = new Map(
+    [...ownersIn(genesis).values()].map((name) => [idOfOrganisation(name), quoteName(name)]),
+  );
+  names.set(idOfOrganisation(STRANGERS), "keys without a name");
+  const rows = [
+    ["all", reserve.takenBytes, reserve.bytes] as const,
+    ...reserve.parties.map(({ id, bytes, limitBytes }) => [names.get(id) ?? id, bytes, limitBytes] as const),
+  ];
+  return formatTable(
+    [`reserve of ${RESERVE_OF[reserve.of]}`, "used", "limit"],
+    rows.map(([name, bytes, limitBytes]) => [name, formatBytes(bytes), formatBytes(limitBytes)]),
+  );
 }
 
 /** The id of a client, or the name of the organisation that has this id. */

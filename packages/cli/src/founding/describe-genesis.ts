@@ -10,6 +10,7 @@ import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/n
 import { describeReaders, historyOf, isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { issuersOf } from "@destiny/node/genesis/issuers";
 import { nameParts, partsOf, withOwner } from "@destiny/node/genesis/owners";
+import { canOnePartyFillDisks } from "@destiny/node/genesis/quota";
 import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/operator/changes/seats";
 import type { RestoredExport } from "@destiny/operator/export/restore";
@@ -29,7 +30,7 @@ import { type Section, withoutCardKeys } from "./card-keys.ts";
 const CLIENTS_SHOWN_MAX = 20;
 /** How much of the founding data is printed. */
 const FOUNDING_SHOWN_MAX = { lines: 60, columns: 200 } as const;
-const NO_QUOTA = "none, so one client can fill all disks: assemble takes --quota and --share";
+const NO_QUOTA = "none, so one client can fill all disks: assemble takes --quota";
 
 type Row = readonly [string, string];
 
@@ -125,7 +126,7 @@ function sectionsOf(genesis: Genesis, named: NamedExport): Section[] {
     ["history", [describeReaders(genesis)]],
     ["auditors", historyOf(genesis).auditors],
     ["parameters", parameters.length === 0 ? ["the defaults"] : parameters],
-    ["quota", genesis.parameters.quotaBytes || genesis.parameters.shareBytes ? [] : [NO_QUOTA]],
+    ["quota", canOnePartyFillDisks(genesis) ? [NO_QUOTA] : []],
     ["first state", stateLines(genesis, named)],
   ];
 }

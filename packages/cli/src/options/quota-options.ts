@@ -1,4 +1,5 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
+import { DEFAULT_QUOTA_BYTES } from "@destiny/core/parameters";
 import { readSize } from "@destiny/system/files/read-size";
 import { InvalidArgumentError, Option } from "commander";
 
@@ -18,7 +19,7 @@ export function size(text: string): number {
 export function quotaOption(): Option {
   return new Option(
     "--quota <size>",
-    "refuse writes that grow the state beyond this size, such as 2GiB",
+    `the most data that the cluster stores (default: ${DEFAULT_QUOTA_BYTES / 2 ** 30}GiB)`,
   ).argParser(size);
 }
 
@@ -26,6 +27,6 @@ export function quotaOption(): Option {
 export function shareOption(): Option {
   return new Option(
     "--share <size>",
-    "the most that each client may keep in the store or in collections",
+    "a fixed limit on what each client keeps in the store or in collections",
   ).argParser(size);
 }

@@ -14,6 +14,8 @@ export const OLDEST_FEATURE_LEVEL: number = NEWEST_FEATURE_LEVEL - 1;
 const FIRST_LEVEL = {
   /** An epoch records the level at which the service's version came into force. Level 9 cannot read that. */
   versionLevels: 10,
+  /** A quota keeps a reserve from each party, and a plain state has a limit. Level 9 lets one caller fill both. */
+  reserves: 10,
   /**
    * A request without a session gets large values, and a page of events without an audience has binary keys. Level 9
    * withholds both, because libraries before 0.5.0 could not decode them.

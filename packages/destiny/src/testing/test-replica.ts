@@ -12,6 +12,7 @@ import type {
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { Schedule } from "@destiny/core/replica/execution/time/schedule";
 import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
+import { QUOTA_LIMITS } from "@destiny/core/replica/state/quota/quota-limits";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
 import {
@@ -28,7 +29,7 @@ import { withOriginal } from "@destiny/core/service/values/original-error";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
-import type { Outcome } from "@destiny/core/wire/clients/reply";
+import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { accountOf, type User, userIdOf } from "@destiny/core/wire/clients/user-id";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -52,6 +53,7 @@ import { sourceOf } from "@destiny/runtime/placement/module-sources";
 import { inScope } from "@destiny/runtime/program/command-scope";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
 import { DroppedReferences } from "./dropped-references.ts";
+import { TestQuota } from "./test-quota.ts";
 import { TestedVersion } from "./tested-version.ts";
 
 const CONSOLE_METHODS = ["log", "info", "debug", "warn", "error", "dir", "table", "trace"] as const;
@@ -149,6 +151,7 @@ export class TestReplica {
       clientPolicy: {
         names: new Map(Object.entries(names).map(([id, name]) => [digestOf(encodeUtf8(id)), name])),
       },
+      quota: new TestQuota(() => this.#service.state, entriesInMemory()),
       explainsFailures: true,
       onCall: ({ error }) => {
         this.#thrown = error;
@@ -296,7 +299,7 @@ export class TestReplica {
         const operation = encodeOperation(OperationKind.Command, next.command);
         const { outcome, error } = this.#run(operation, next, true);
         ran.push({ scheduled: next, outcome, error });
-        const retryMillis = retryMillisOf(outcome);
+        const retryMillis = delayOfRepeat(outcome);
         if (retryMillis !== undefined)
           this.#schedule.add({ ...next, at: next.at + retryMillis }, next.number);
         this.#dropped.onRemoved(next.command);
@@ -352,6 +355,12 @@ export class TestReplica {
   }
 }
 
+/** After how long a scheduled command with this outcome runs again; undefined if it does not. */
+function delayOfRepeat(outcome: Outcome): number | undefined {
+  const lacksRoom = !outcome.ok && outcome.code === OutcomeCode.QuotaExceeded;
+  return lacksRoom ? QUOTA_LIMITS.retryMillis : retryMillisOf(outcome);
+}
+
 function refuseFlaw(line: readonly ServiceVersion[]): void {
   const flaw = flawOfNewVersion(line);
   if (flaw !== null) throw new ConfigurationError(flaw);
@@ -386,6 +395,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     featureLevel: inner.featureLevel,
     isOrdered: inner.isOrdered,
     work: inner.work,
+    reserve: inner.reserve,
     id: () => inner.id(),
     seed: () => inner.seed(),
     now: () => inner.now(),

@@ -1,4 +1,5 @@
 import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
+import { PLAIN_REMEDY } from "@destiny/core/service/plain-state/size-limit";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { isLow } from "../observability/disk-space.ts";
 import type { StatusReport } from "../observability/status-report.ts";
@@ -14,16 +15,28 @@ export function newestQuotaOf(statuses: readonly StatusReport[]): QuotaStatus | 
   return statuses.toSorted((one, other) => other.executed - one.executed).find(({ quota }) => quota)?.quota;
 }
 
-/** A sentence for the quota, the shares and the disks that are nearly full. */
-export function quotaWarningsOf(statuses: readonly StatusReport[]): string[] {
-  const { bytes = 0, quotaBytes = null, diskRoomBytes = null, shares = [] } = newestQuotaOf(statuses) ?? {};
+function warningsOfSize({ bytes, quotaBytes, plain, reserve }: QuotaStatus): string[] {
+  const percent = (used: number, limit: number): string => `${Math.floor((100 * used) / limit)}%`;
   const warnings: string[] = [];
-  if (statuses.some(({ quota }) => quota?.events?.isErasing)) warnings.push("Events are still being erased.");
-  if (quotaBytes !== null && bytes >= WARNED_RATIO * quotaBytes) {
+  if (quotaBytes !== null && (bytes >= WARNED_RATIO * quotaBytes || reserve?.of === "quota")) {
+    const refused = reserve?.of === "quota" ? "a client's or organisation's part of the rest" : "the quota";
     warnings.push(
-      `The state takes ${Math.floor((100 * bytes) / quotaBytes)}% of its quota of ${formatBytes(quotaBytes)}, and writes that exceed the quota are refused. Delete data, or raise the quota with destiny quota.`,
+      `The state takes ${percent(bytes, quotaBytes)} of its quota of ${formatBytes(quotaBytes)}, and writes that exceed ${refused} are refused. Delete data, or raise the quota with destiny quota.`,
     );
   }
+  if (plain !== undefined && plain.bytes >= WARNED_RATIO * plain.limitBytes)
+    warnings.push(
+      `The plain state takes ${percent(plain.bytes, plain.limitBytes)} of its limit of ${formatBytes(plain.limitBytes)}, and writes that grow it are refused from about 90%. Delete data, or ${PLAIN_REMEDY}.`,
+    );
+  return warnings;
+}
+
+/** A sentence for the quota, the shares and the disks that are nearly full. */
+export function quotaWarningsOf(statuses: readonly StatusReport[]): string[] {
+  const newest = newestQuotaOf(statuses);
+  const { diskRoomBytes = null, shares = [] } = newest ?? {};
+  const warnings = newest === undefined ? [] : warningsOfSize(newest);
+  if (statuses.some(({ quota }) => quota?.events?.isErasing)) warnings.push("Events are still being erased.");
   const full = shares.filter((each) => each.bytes >= WARNED_RATIO * each.shareBytes).length;
   if (full > 0)
     warnings.push(`${full === 1 ? "1 share is" : `${full} shares are`} nearly used up: see destiny quota.`);

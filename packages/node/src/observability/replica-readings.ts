@@ -37,6 +37,19 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     ({ quota }) => quota?.quotaBytes ?? Number.NaN,
   ],
   [
+    "reserve_used_ratio",
+    "The part of the quota's reserve that is taken",
+    ({ quota }) => {
+      const reserve = quota?.reserve;
+      return reserve?.of === "quota" ? reserve.takenBytes / reserve.bytes : 0;
+    },
+  ],
+  [
+    "plain_state_used_ratio",
+    "Size of a plain state, as a part of its limit",
+    ({ quota }) => (quota?.plain === undefined ? 0 : quota.plain.bytes / quota.plain.limitBytes),
+  ],
+  [
     "share_used_ratio",
     "The highest usage of a share that names its client, as a part of that share",
     ({ quota }) => Math.max(0, ...(quota?.shares ?? []).map(({ bytes, shareBytes }) => bytes / shareBytes)),

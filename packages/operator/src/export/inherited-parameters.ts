@@ -37,6 +37,8 @@ export function parametersAfter(epochs: readonly Genesis[], chosen: Choices): Pa
     ...(protocol !== old.protocol && findProtocol(protocol)?.fastPath !== true ? ["slowReplicas"] : []),
   ];
   const parameters = {
+    // An export without a quota may exceed the default one.
+    quotaBytes: undefined,
     ...Object.fromEntries(Object.entries(kept).filter(([name]) => !unfit.includes(name))),
     ...onlyDefined(chosen.parameters ?? {}),
     ...fixedParameters(epochs, chosen.program === undefined),

@@ -14,7 +14,7 @@ import { readClientIds } from "../../change/client-ids.ts";
 import { runChange } from "../../change/run-change.ts";
 import { descriptionPath } from "../../cluster/find-cluster.ts";
 import { remoteEpoch } from "../../cluster/remote-epoch.ts";
-import { ownerName, ownerTable, storageOf, storageTable } from "../../cluster/storage-table.ts";
+import { ownerName, ownerTable, reserveTable, storageOf, storageTable } from "../../cluster/storage-table.ts";
 import { size } from "../../options/quota-options.ts";
 import { Failure, UsageError } from "../../output/failure.ts";
 import { formatTable, printJson, printLine } from "../../output/print.ts";
@@ -22,7 +22,7 @@ import { formatTable, printJson, printLine } from "../../output/print.ts";
 const EXAMPLES = `
 Examples:
   destiny quota --dir cluster                                prints the limits and their usage
-  destiny quota 8GiB --dir cluster
+  destiny quota 200GiB --dir cluster
   destiny quota --share 100MiB --dir cluster                 for each client
   destiny quota --share 2GiB --client app.key --dir cluster
   destiny quota --share 2GiB --organisation acme --dir cluster     for all its certified users together
@@ -33,6 +33,9 @@ Examples:
 
 A change needs the administrators' approvals, and the cluster serves meanwhile. A limit below the present size deletes no key.
 
+The last eighth of the quota is a reserve, and among several organisations the last half. No client or organisation can take
+more than its part of it, and no user more than half of that part. With the quota none, one client can fill the disks.
+
 By default, the store compacts etcd's history to 1 GiB, or to half of the room that the data leave. With --history SIZE it compacts
 only above that size, so the history can fill the quota until a client compacts it.
 
@@ -40,8 +43,9 @@ The options from --compacted to --audit take a size or the word default. Nearly 
 retention. --log and --audit cannot exceed replica.json. A lower --idempotency deletes the records that would expire first,
 and a call that is repeated with the key of a deleted record executes again.
 
-Shares apply to the store and to collections. An entry counts for the client that created or enlarged it last, if that client had a
-share then. All users of a gateway's key are one client, and so are all certified users of an organisation.
+A share is a fixed limit that takes the place of the reserve. Shares apply to the store and to collections.
+An entry counts for the client that created or enlarged it last, if that client had a share then.
+All users of a gateway's key are one client, and so are all certified users of an organisation.
 A client whose own share is set to none gets the share for each client.
 A share also limits the client's replies, and its idempotency records. A client that holds more than its share of
 the events, the history or the log is slowed.`;
@@ -160,25 +164,33 @@ async function show(options: QuotaOptions): Promise<void> {
     retention: genesis.parameters.retention,
     storage: storageOf(reports),
     writers: usage?.writers,
+    plain: usage?.plain,
+    reserve: usage?.reserve,
   };
   if (options.json) return printJson({ bytes, quotaBytes, shareBytes, shares, historyBytesKept, ...stored });
   const text = (value: number | null, absent: string): string =>
     value === null ? absent : formatBytes(value);
   const rows = [
     ["the state", text(bytes, "unknown"), text(quotaBytes, "none")],
+    ...(usage?.plain
+      ? [["a plain state", formatBytes(usage.plain.bytes), formatBytes(usage.plain.limitBytes)]]
+      : []),
     ...(historyBytesKept === undefined ? [] : [["etcd's history", "-", formatBytes(historyBytesKept)]]),
     ...shares.map((each) => [
       ownerName(each.id, genesis),
       text(each.bytes, "unknown"),
       formatBytes(each.shareBytes),
     ]),
-    [shares.length === 0 ? "each client" : "each other client", "-", text(shareBytes, "none")],
+    ...(shareBytes === null
+      ? []
+      : [[shares.length === 0 ? "each client" : "each other client", "-", formatBytes(shareBytes)]]),
   ];
   const tables = [
     formatTable(["for", "used", "limit"], rows),
+    reserveTable(reports, genesis),
     storageTable(reports),
     ownerTable(reports, genesis),
   ];
-  printLine(tables.join("\n\n").trimEnd());
+  printLine(tables.filter((table) => table !== "").join("\n\n"));
   for (const line of quotaWarningsOf(reports)) printLine(line);
 }

@@ -14,7 +14,7 @@ import { unlessMalformed } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { type AttachmentRecord, isGone } from "../state/attachments/attachment-records.ts";
 import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
-import type { StateQuota } from "../state/quota/state-quota.ts";
+import type { CommandQuota } from "../state/quota/state-quota.ts";
 import type { Occasion } from "./invocation/occasion.ts";
 
 /** Why a replica does not give out an attachment. "erased" includes an expired upload. */
@@ -41,10 +41,10 @@ export function isAboutUpload(operation: Uint8Array): boolean {
 /** Executes announcements, reservations and cancellations, and asks the service who may upload and download. */
 export class AttachmentRunner {
   readonly #table: AttachmentTable;
-  readonly #quota: StateQuota | undefined;
+  readonly #quota: CommandQuota | undefined;
   readonly #runQuery: RunQuery;
 
-  constructor(table: AttachmentTable, quota: StateQuota | undefined, runQuery: RunQuery) {
+  constructor(table: AttachmentTable, quota: CommandQuota | undefined, runQuery: RunQuery) {
     this.#table = table;
     this.#quota = quota;
     this.#runQuery = runQuery;
@@ -90,10 +90,10 @@ export class AttachmentRunner {
     if (this.#table.isReservedAgainst(announcement.id, caller))
       return refusalOfId(announcement.id, "is reserved by another caller");
 
-    return this.#ifPermitted(announcement, occasion, (now) => ({
-      ok: true,
-      result: encodeUploadStatus(this.#table.announce(announcement, caller, now)),
-    }));
+    return this.#ifPermitted(announcement, occasion, (now) => {
+      this.#quota?.commitUpload();
+      return { ok: true, result: encodeUploadStatus(this.#table.announce(announcement, caller, now)) };
+    });
   }
 
   /** Acts if the service and the limits permit an upload of this size and type. */
@@ -115,10 +115,10 @@ export class AttachmentRunner {
     return { ok: false, code: OutcomeCode.Forbidden, text };
   }
 
-  #lackOfRoom({ size }: Announcement, caller: Digest): Outcome | null {
+  #lackOfRoom({ id, size }: Announcement, caller: Digest): Outcome | null {
     const text = this.#table.excessOf(caller, size);
     if (text !== null) return { ok: false, code: OutcomeCode.QuotaExceeded, text };
-    return this.#quota?.refusalOfUpload(caller, size + ATTACHMENT_LIMITS.recordBytes) ?? null;
+    return this.#quota?.refusalOfUpload(caller, id, size + ATTACHMENT_LIMITS.recordBytes) ?? null;
   }
 
   /** Like a scheduled command, the question comes from no client, and so may name an internal function. */

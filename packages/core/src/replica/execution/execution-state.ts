@@ -168,6 +168,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     hostKeys,
     service,
     traits,
+    clientPolicy: options.clientPolicy,
     clients,
     attachments,
     keys,

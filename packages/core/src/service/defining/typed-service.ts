@@ -1,4 +1,5 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import { takeReferences, withoutTaken } from "../calling/attachment.ts";
@@ -17,6 +18,7 @@ import {
 } from "../interface/service.ts";
 import type { ServiceDescription } from "../interface/service-description.ts";
 import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
+import { checkFirstSize } from "../plain-state/size-limit.ts";
 import type { HeldState } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { applyToCopy } from "../values/constraints/direct-checks.ts";
@@ -72,7 +74,11 @@ export class TypedService<State> implements Service {
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
     this.state = this.#heldState.pages;
-    this.state.setFeatureLevel = (_level, founding, continues = false) => this.#start(founding, continues);
+    this.state.setFeatureLevel = (featureLevel, founding, continues = false) => {
+      const isFirst = !continues && (this.#awaitsFounding || this.#isProvisional);
+      this.#start(founding, continues);
+      if (isFirst && rulesOf({ featureLevel }).reserves) checkFirstSize(id.name, this.state);
+    };
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {

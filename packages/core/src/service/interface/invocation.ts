@@ -86,11 +86,11 @@ export interface Invocation {
    */
   readonly work?: WorkMeter | undefined;
   /**
-   * Present while a quota limits a state that has no `moveInto`. A command calls it before it commits, with
+   * Present while anything limits a state that has no `moveInto`. A command calls it before it commits, with
    * the bytes by which its pages grow or, if negative, shrink. It throws if there is no room, and the service
-   * must then leave its state unchanged.
+   * must then leave its state unchanged. `isWhole` asks for the limit of a state that is serialized as a whole.
    */
-  readonly reserve?: ((bytes: number) => void) | undefined;
+  readonly reserve?: ((bytes: number, isWhole?: boolean) => void) | undefined;
   /**
    * Present for the key-value store. Has the next round run a step of its pending
    * deletion, if the command returns.

@@ -1,3 +1,4 @@
+import type { Invocation } from "../interface/invocation.ts";
 import type { StateObserver } from "../interface/state-observer.ts";
 import { type Json, PlainDataError, type Step } from "../values/canonical-json.ts";
 import { checkData, copyOf } from "../values/checked-data.ts";
@@ -23,7 +24,7 @@ export class Transaction implements DraftOwner {
   readonly growth: Growth | undefined;
   readonly observer: StateObserver | undefined;
   queryObserver: StateObserver | undefined;
-  readonly #reserve: ((bytes: number) => void) | undefined;
+  readonly #reserve: Invocation["reserve"];
   /** The draft of each stored object that was read. Both the object and its proxy are keys for the draft. */
   readonly #drafts = new Map<object, Draft>();
   readonly #changed = new Set<Draft>();
@@ -36,7 +37,7 @@ export class Transaction implements DraftOwner {
   #mode: "write" | "read" | "ended" = "read";
 
   /** `reserve` is that of the invocation. */
-  constructor(observer?: StateObserver, reserve?: (bytes: number) => void) {
+  constructor(observer?: StateObserver, reserve?: Invocation["reserve"]) {
     this.observer = observer;
     this.#reserve = reserve;
     this.growth = reserve && new Growth((value) => this.unwrap(value));
@@ -128,7 +129,7 @@ export class Transaction implements DraftOwner {
       if (!draft.isInPlace()) continue;
       for (const key of draft.changedKeys()) this.#check(draft, key, replacements);
     }
-    if (this.growth !== undefined) this.#reserve?.(this.growth.total(this.#changed));
+    if (this.growth !== undefined) this.#reserve?.(this.growth.total(this.#changed), true);
     for (const [target, key, copy] of replacements) {
       if (copy === undefined) delete target[key];
       else target[key] = copy;

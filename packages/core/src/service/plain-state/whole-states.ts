@@ -88,7 +88,7 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
     try {
       const result = this.read(run);
       const bytes = this.#snapshots.snapshot(this.#state);
-      invocation?.reserve?.(bytes.length - this.#bytes.length);
+      invocation?.reserve?.(bytes.length - this.#bytes.length, true);
       this.#bytes = bytes;
       this.pages.invalidate();
       return result;

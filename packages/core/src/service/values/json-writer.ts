@@ -11,7 +11,7 @@ const KEPT = new Uint8Array(KEPT_BYTES);
 /** The work is counted after this many bytes, or characters of one text. */
 const PIECE = 8_192;
 /** The length of V8's longest text. Longer JSON could not be parsed. */
-const BYTES_MAX = 536_870_888;
+export const TEXT_BYTES_MAX = 536_870_888;
 const INTEGER_BYTES_MAX = 17;
 /** From this length on, the platform is faster than a loop. */
 const LONG_TEXT = 512;
@@ -33,7 +33,7 @@ const output = {
   /** The room in `bytes`. In a realm, reading the length of the process's `Uint8Array` is a call. */
   length: KEPT_BYTES,
   /** Longer JSON is only measured: its pieces overwrite each other. */
-  keptMax: BYTES_MAX,
+  keptMax: TEXT_BYTES_MAX,
   /** The size of the overwritten pieces. */
   dropped: 0,
   stepsPerByte: 0,
@@ -43,17 +43,17 @@ const output = {
 
 /** The canonical JSON of checked data, as a view that is valid until the next call. Counts no work. */
 export function briefJsonOf(data: CheckedData): Uint8Array {
-  return write(data, "", BYTES_MAX, 0) as Uint8Array;
+  return write(data, "", TEXT_BYTES_MAX, 0) as Uint8Array;
 }
 
 /** As {@link briefJsonOf}, as work of the running call and in memory of its own. */
 export function ownedJsonOf(data: CheckedData): Uint8Array {
-  return (write(data, "", BYTES_MAX, SIZE_STEPS.writtenByte) as Uint8Array).slice();
+  return (write(data, "", TEXT_BYTES_MAX, SIZE_STEPS.writtenByte) as Uint8Array).slice();
 }
 
 /** As {@link ownedJsonOf}, with a `suffix` of ASCII and in {@link pooledBytes}. */
 export function pooledJsonOf(data: CheckedData, suffix?: string): Uint8Array {
-  return jsonWithin(BYTES_MAX, data, suffix) as Uint8Array;
+  return jsonWithin(TEXT_BYTES_MAX, data, suffix) as Uint8Array;
 }
 
 /** As {@link pooledJsonOf}. Of JSON above `bytesMax`, only the size is returned, and little is held in memory. */
@@ -101,7 +101,7 @@ function endPiece(end: number): number {
   if (output.dropped + end <= output.keptMax) return end;
   output.dropped += end;
   output.counted = 0;
-  output.length = Math.min(output.length, BYTES_MAX - output.dropped);
+  output.length = Math.min(output.length, TEXT_BYTES_MAX - output.dropped);
   return 0;
 }
 
@@ -111,7 +111,7 @@ function bytesUpTo(end: number): Uint8Array {
 }
 
 function grow(end: number): void {
-  const room = BYTES_MAX - output.dropped;
+  const room = TEXT_BYTES_MAX - output.dropped;
   if (end > room) throw new RangeError("Invalid string length");
   const larger = new Uint8Array(Math.min(2 * end, room));
   larger.set(output.bytes);

@@ -88,7 +88,7 @@ class GuardedInvocation implements Invocation {
 
   get reserve(): Invocation["reserve"] {
     const { reserve } = this.#inner;
-    return reserve && ((bytes) => inScope("replica", () => reserve(bytes)));
+    return reserve && ((bytes, isWhole) => inScope("replica", () => reserve(bytes, isWhole)));
   }
 
   get requestStep(): Invocation["requestStep"] {

@@ -5,7 +5,7 @@ import type { ServiceEvent } from "../../../service/interface/invocation.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentTable } from "../../state/attachments/attachment-table.ts";
-import type { StateQuota } from "../../state/quota/state-quota.ts";
+import type { CommandQuota } from "../../state/quota/state-quota.ts";
 import type { ScheduleSink } from "./schedule-changes.ts";
 
 /** Takes the events of each command that has returned, in the order of execution. */
@@ -57,8 +57,8 @@ export interface InvocationOptions {
   /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
-  /** Absent outside a replica, where nothing limits the state. */
-  readonly quota?: StateQuota | undefined;
+  /** If absent, nothing limits the state. */
+  readonly quota?: CommandQuota | undefined;
   readonly attachments?: AttachmentTable | undefined;
   readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
 }

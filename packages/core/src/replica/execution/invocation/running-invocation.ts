@@ -90,8 +90,9 @@ export class RunningInvocation implements Invocation {
 
   get reserve(): Invocation["reserve"] {
     const quota = this.#quotaOfCommand;
-    if (!(quota?.isActive === true && quota.sizes.isPaged)) return undefined;
-    return (bytes) => quota.reserve(bytes, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
+    if (quota?.limitsPages !== true) return undefined;
+    return (bytes, isWhole) =>
+      quota.reserve(bytes, isWhole === true, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
   }
 
   get requestStep(): Invocation["requestStep"] {
@@ -140,7 +141,7 @@ export class RunningInvocation implements Invocation {
   beginCommand(): void {
     this.#isInCommand = true;
     const { quota } = this.#around.replica;
-    if (quota?.isActive === true) quota.begin(this.isScheduled);
+    if (quota?.isActive === true) quota.begin(this.caller, this.isScheduled);
   }
 
   /**
@@ -152,7 +153,7 @@ export class RunningInvocation implements Invocation {
     let refusal: Outcome | null = null;
     if (quota?.isActive === true)
       refusal = hasReturned
-        ? quota.commit(this.caller, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
+        ? quota.commit(this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
         : quota.abort();
     this.#isInCommand = false;
     if (hasReturned && refusal === null) this.#attachmentChanges?.commit();

@@ -54,6 +54,11 @@ export class Schedule implements PendingCommands {
     return this.#bytes.total + this.size * SCHEDULED_ENTRY_BYTES;
   }
 
+  /** What the commands of a caller's account take in the state tree. */
+  bytesOfAccount(caller: Digest): number {
+    return this.#bytes.ofAccount(caller) + this.#counts.ofAccount(caller) * SCHEDULED_ENTRY_BYTES;
+  }
+
   /** The time of the first command of the common order; infinite if there is none. */
   get due(): number {
     return this.order.first?.at ?? Number.POSITIVE_INFINITY;

@@ -70,6 +70,20 @@ export class Journal {
   }
 }
 
+/** One change for each entry. An entry that moves between the trees has two in a journal. */
+export function byEntry(changes: readonly EntryChange[]): EntryChange[] {
+  const entries = new Map<Digest, EntryChange>();
+  for (const { name, bytesBefore, bytesAfter } of changes) {
+    const known = entries.get(name) ?? { bytesBefore: 0, bytesAfter: 0 };
+    entries.set(name, {
+      name,
+      bytesBefore: known.bytesBefore + bytesBefore,
+      bytesAfter: known.bytesAfter + bytesAfter,
+    });
+  }
+  return [...entries.values()];
+}
+
 /** The size of an entry in the tree, whose keys begin with the byte of their part. */
 function sizeOf(key: Uint8Array, value: Uint8Array | undefined): number {
   return value === undefined ? 0 : HEAD_BYTES + 1 + key.length + value.length;

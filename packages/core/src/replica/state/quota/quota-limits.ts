@@ -1,7 +1,9 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { PLAIN_LIMITS, PLAIN_REMEDY } from "../../../service/plain-state/size-limit.ts";
 import { isUser } from "../../../wire/clients/accounts.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { EntryChange } from "./journal.ts";
+import type { Lack, Room } from "./reserve.ts";
 import type { StateQuotaOptions, StateSizes } from "./state-sizes.ts";
 
 /** These limits decide results, so a change needs a feature level. */
@@ -21,8 +23,25 @@ export const QUOTA_LIMITS = {
 export const SCHEDULED_EXCESS = { share: 16_777_216, quota: 67_108_864, disks: 4_194_304 } as const;
 export const NO_EXCESS = { share: 0, quota: 0, disks: 0 };
 
-export const DISKS_FULL =
-  "the replicas' disks are nearly full: delete data, or give the replicas more disk space";
+/** The beginning of each refusal for the disks. */
+export const DISKS_NEARLY_FULL = "the replicas' disks are nearly full";
+export const DISKS_FULL: string = `${DISKS_NEARLY_FULL}: delete data, or give the replicas more disk space`;
+
+/** The refusal of a growth that exceeds its party's or caller's part of a reserve. */
+export function textOfLack({ room: { kind, bytes }, isOfParty }: Lack): string {
+  const others = isOfParty ? "other clients and organisations" : "other callers";
+  const reserved = `and the remaining room is reserved for ${others}: delete data, or`;
+  if (kind === "disks") return `${DISKS_NEARLY_FULL}, ${reserved} give the replicas more disk space`;
+  return kind === "plain"
+    ? `a plain state may have ${bytes} bytes, ${reserved} ${PLAIN_REMEDY}`
+    : `the state has a quota of ${bytes} bytes, ${reserved} raise the quota with destiny quota`;
+}
+
+/** Why a plain state cannot grow by these bytes; null if it can. */
+export function lackInPlain({ bytes, freeBytes }: Room, growth: number, isScheduled: boolean): string | null {
+  if (growth <= Math.max(0, freeBytes + (isScheduled ? PLAIN_LIMITS.scheduledExcess : 0))) return null;
+  return `a plain state may have ${bytes} bytes: delete data, or ${PLAIN_REMEDY}`;
+}
 
 /** Says why a growth does not fit into the quota, a share or the disks. A result of null means that it fits. */
 export class QuotaLimits {

@@ -1,6 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { toHex } from "../../../wire/hex.ts";
 import type { Shares } from "../retention/shares.ts";
+import type { Reserve, Room } from "./reserve.ts";
 import type { SequenceParts, SequenceShares } from "./sequence-shares.ts";
 import type { StorageAccount, StorageStatus } from "./storage-account.ts";
 
@@ -17,11 +18,23 @@ interface ShareStatus<Share = number> extends Partial<SequenceParts> {
   readonly shareBytes: Share;
 }
 
+/** The reserve of the limit that is nearest, once the data has reached it. */
+export interface ReserveStatus {
+  readonly of: Room["kind"];
+  readonly bytes: number;
+  readonly takenBytes: number;
+  /** The parties that have stored the most in it, each with the size up to which it can store. */
+  readonly parties: readonly { readonly id: string; readonly bytes: number; readonly limitBytes: number }[];
+}
+
 /** The size of the state and its limits, for operators. */
 export interface QuotaStatus {
   /** The size that counts against the quota. */
   readonly bytes: number;
   readonly quotaBytes: number | null;
+  /** Present for a plain state. */
+  readonly plain?: { readonly bytes: number; readonly limitBytes: number } | undefined;
+  readonly reserve?: ReserveStatus | undefined;
   /**
    * By how much the state may grow until f + 1 disks are nearly full; null while the disks have ample room.
    */
@@ -37,6 +50,20 @@ export interface QuotaStatus {
   readonly refused: number;
 }
 
+/** Undefined while no room's reserve is reached. */
+export function reserveStatusOf(reserve: Reserve, rooms: readonly Room[]): ReserveStatus | undefined {
+  const reached = rooms.filter((room) => reserve.takenOf(room) > 0);
+  const [room] = reached.sort((one, other) => one.freeBytes - other.freeBytes);
+  if (room === undefined) return undefined;
+  const largest = reserve.holdingsIn(room).slice(0, WRITERS_MAX);
+  return {
+    of: room.kind,
+    bytes: reserve.sizeOf(room),
+    takenBytes: reserve.takenOf(room),
+    parties: largest.map(({ party, bytes, limitBytes }) => ({ id: toHex(party), bytes, limitBytes })),
+  };
+}
+
 /** Lists what identities hold. */
 export function holdingsOf(
   shares: Shares,
@@ -44,7 +71,7 @@ export function holdingsOf(
   account: StorageAccount,
   sequences: SequenceShares | undefined,
 ): Pick<QuotaStatus, "shares" | "writers"> {
-  const parts = sequences?.parts;
+  const parts = shares.isEmpty ? undefined : sequences?.parts;
   const rowOf = <Share>(identity: Digest, shareBytes: Share): ShareStatus<Share> => ({
     id: toHex(identity),
     bytes: usageOf(identity),

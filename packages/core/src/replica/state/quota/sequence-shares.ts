@@ -5,6 +5,7 @@ import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { Shares } from "../retention/shares.ts";
 import { readRecord, writeRecord } from "../tree/long-record.ts";
+import type { Parties } from "./parties.ts";
 import { SequenceOwners } from "./sequence-owners.ts";
 import { PACE_LIMITS, WritePace } from "./write-pace.ts";
 
@@ -26,13 +27,30 @@ export interface SequenceParts {
   readonly logBytes: number;
 }
 
+/** Who has which share of the sequences. */
+export interface SequenceRule {
+  readonly identityOf: (caller: Digest) => Digest;
+  readonly countsLog: boolean;
+  shareOf(identity: Digest, limit: number): number | undefined;
+}
+
+/** The rule for the shares that an epoch's parameters set. */
+export function ruleOfShares(shares: Shares): SequenceRule {
+  return { identityOf: accountOf, countsLog: true, shareOf: (identity) => shares.of(identity) };
+}
+
+/** The rule for several organisations without shares: each has half of the events, and of the history. */
+export function ruleOfParties(parties: Parties): SequenceRule {
+  return { identityOf: parties.of, countsLog: false, shareOf: (_, limit) => limit / 2 };
+}
+
 /**
  * Counts events, history and logged requests against the shares of their writers (docs/adr/quota.md). These
  * sequences can lose only their oldest part, so an identity above its share is slowed, and not refused.
  */
 export class SequenceShares {
-  readonly pace: WritePace = new WritePace();
-  readonly #shares: Shares;
+  readonly pace: WritePace;
+  readonly #rule: SequenceRule;
   readonly #source: SequenceSizes;
   readonly #owners = {
     events: new SequenceOwners(),
@@ -45,8 +63,9 @@ export class SequenceShares {
   #eventBytes = 0;
   #historyBytes = 0;
 
-  constructor(shares: Shares, source: SequenceSizes, records: Entries) {
-    this.#shares = shares;
+  constructor(rule: SequenceRule, source: SequenceSizes, records: Entries) {
+    this.pace = new WritePace(rule.identityOf);
+    this.#rule = rule;
     this.#source = source;
     const record = readRecord(records);
     if (record === null) return;
@@ -97,11 +116,12 @@ export class SequenceShares {
    * bytes take at the identity's pace; 0 within its share.
    */
   charge(caller: Digest, requestBytes = 0): number {
-    const identity = accountOf(caller);
-    const seconds = this.#append("log", identity, requestBytes);
+    const { identityOf, countsLog } = this.#rule;
+    const seconds = countsLog ? this.#append("log", identityOf(caller), requestBytes) : 0;
     const events = this.#source.events.appendedBytes - this.#eventBytes;
     // Each change in the history has an event.
     if (events === 0) return seconds;
+    const identity = identityOf(caller);
     const history = this.#source.storedHistoryBytes() - this.#historyBytes;
     this.#eventBytes += events;
     this.#historyBytes += history;
@@ -120,7 +140,7 @@ export class SequenceShares {
     if (bytes <= 0 || this.#entry === null) return 0;
     const { sizes, limits } = this.#entry;
     const owners = this.#owners[kind];
-    const share = this.#shares.of(identity);
+    const share = this.#rule.shareOf(identity, limits[kind]);
     owners.append(identity, bytes);
     sizes[kind] += bytes;
     if (share === undefined || share >= limits[kind]) return 0;

@@ -20,6 +20,8 @@ import { AMPLE } from "./disk-reports.ts";
 const MIB = 1_048_576;
 const EPOCH = { number: 1, slotsBefore: 100 };
 const KEEP_HISTORY = encodeEtcdRequest({ type: "puts", puts: [] });
+/** A client with a share can use the reserve, and so reaches the quota itself. */
+const NO_RESERVE = { shareBytes: 2 ** 30 };
 let timestamp = 0;
 
 function store(parameters: Partial<Parameters>, options: ConstructorParameters<typeof Stage>[1] = {}): Stage {
@@ -45,7 +47,7 @@ const report = (stage: Stage, host: number, capacity: number) =>
   stage.reading(`host ${host}`, capacity, { round: DISK_ROUND });
 
 test("a store takes puts up to its quota exactly, and more after a delete", () => {
-  const stage = store({ quotaBytes: 1_000 });
+  const stage = store({ quotaBytes: 1_000, ...NO_RESERVE });
   const commands = [
     put("a", 600),
     put("b", 401),
@@ -67,7 +69,7 @@ test("the store answers the state's size and limits, alike after a restart", () 
     );
     return outcome.ok ? decodeEtcdResult(outcome.result).answer : outcome.code;
   };
-  const stage = store({ quotaBytes: 10_000 });
+  const stage = store({ quotaBytes: 10_000, ...NO_RESERVE });
   for (const each of [KEEP_HISTORY, put("a", 9_000), put("a", 5_000), put("b", 20)]) run(stage, each);
   const answer = sizeAt(stage);
   const storedBytes = expect.closeTo(28_400, -3);
@@ -80,7 +82,7 @@ test("the store answers the state's size and limits, alike after a restart", () 
 
 test("a refused put leaves no entry, revision or event, and a delete makes room although the history keeps the value", () => {
   const service = new KeyValue();
-  const stage = store({ quotaBytes: 10_000 }, { service });
+  const stage = store({ quotaBytes: 10_000, ...NO_RESERVE }, { service });
   for (const each of [KEEP_HISTORY, put("a", 9_000)]) run(stage, each);
   const contents = () => [
     stage.state.events.count,
@@ -93,7 +95,7 @@ test("a refused put leaves no entry, revision or event, and a delete makes room 
 });
 
 test("by default, overwrites never fill the quota, and the history takes half of the room that the data leave", () => {
-  const stage = store({ quotaBytes: 105_000 });
+  const stage = store({ quotaBytes: 105_000, ...NO_RESERVE });
   run(stage, KEEP_HISTORY);
   for (let i = 0; i < 40; i += 1) expect(run(stage, put("a", 5_000))).toBe("ok");
   expect(statusOf(stage).bytes).toBeGreaterThan(49_000);
@@ -247,7 +249,7 @@ test.each(Object.entries(SERVICES))(
 
 test.each([
   ["share", { shareBytes: 1_000 }, 67],
-  ["quota", { quotaBytes: 1_000 }, 268],
+  ["quota", { quotaBytes: 1_000, ...NO_RESERVE }, 268],
   ["disks", {}, 16],
 ] as const)(
   "scheduled commands may exceed the %s by a fixed size and then wait for room, and calls may not",

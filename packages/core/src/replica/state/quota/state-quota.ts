@@ -1,5 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
 import type { StateSize } from "../../../service/interface/invocation.ts";
 import { hashedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
@@ -9,29 +10,60 @@ import { accountOf } from "../../../wire/clients/user-id.ts";
 import { DISK_ROUND, readingOf } from "../../../wire/peers/clock-reading.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
+import { isGone } from "../attachments/attachment-records.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
+import type { ChargePlan } from "./charges.ts";
 import { AMPLE, type DiskReports } from "./disk-reports.ts";
-import { type EntryChange, Journal } from "./journal.ts";
+import { byEntry, type EntryChange, Journal } from "./journal.ts";
 import { Owners } from "./owners.ts";
-import { DISKS_FULL, NO_EXCESS, QuotaLimits, SCHEDULED_EXCESS } from "./quota-limits.ts";
-import { holdingsOf, type QuotaStatus } from "./quota-status.ts";
-import { SequenceShares } from "./sequence-shares.ts";
+import { Parties } from "./parties.ts";
+import {
+  DISKS_FULL,
+  DISKS_NEARLY_FULL,
+  lackInPlain,
+  NO_EXCESS,
+  QUOTA_LIMITS,
+  QuotaLimits,
+  SCHEDULED_EXCESS,
+  textOfLack,
+} from "./quota-limits.ts";
+import { holdingsOf, type QuotaStatus, reserveStatusOf } from "./quota-status.ts";
+import { type Demand, growthOfPages, RESERVE_LIMITS, Reserve, type Room } from "./reserve.ts";
+import { ruleOfParties, ruleOfShares, type SequenceRule, SequenceShares } from "./sequence-shares.ts";
 import { type StateQuotaOptions, StateSizes, type WatchedEntries } from "./state-sizes.ts";
 import type { StorageAccount } from "./storage-account.ts";
 
 const RECORD_KEY = Uint8Array.of(0);
 const NO_RECORD = Uint8Array.of(0);
+/** The bits of the record's first byte, which say what follows. */
+const HAS = { pagedBytes: 1, plainLimit: 2 } as const;
+
+/** What the execution of operations needs of a quota. */
+export type CommandQuota = Pick<
+  StateQuota,
+  | "isActive"
+  | "limitsPages"
+  | "size"
+  | "areDisksFull"
+  | "begin"
+  | "reserve"
+  | "allowExcess"
+  | "commit"
+  | "abort"
+  | "refusalOfUpload"
+  | "commitUpload"
+>;
 
 /**
- * Refuses commands that grow the state beyond its quota, their caller's share or the room on the disks
- * (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a `Journal`, and undone
+ * Refuses commands that grow the state beyond its quota, their caller's share, their part of the reserve or the
+ * room on the disks (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a `Journal`, and undone
  * if they do not fit. A state of pages asks before it commits.
  */
 export class StateQuota implements DirectPart {
   readonly part: Part = Part.Quota;
   readonly disks: DiskReports;
   readonly account: StorageAccount;
-  /** Undefined while no identity has a share. */
+  /** Undefined for pages, and while there are neither shares nor several organisations. */
   sequences: SequenceShares | undefined;
   /** Whether commands must run between {@link begin} and {@link commit} or {@link abort}. */
   isActive = false;
@@ -47,12 +79,21 @@ export class StateQuota implements DirectPart {
   #records: Entries | null = null;
   /** Null if no identity has a share or owns an entry. */
   #owners: Owners | null = null;
+  /** Null before feature level 10. */
+  readonly #parties: Parties | null;
+  #reserve: Reserve | null = null;
   #journal: Journal | null = null;
+  #caller: Digest = "";
   /**
    * Whether the running command began near a limit. This decides, and not the journal, which replicas may
    * keep for former owners.
    */
   #wasNearLimit = false;
+  #isNearReserve = false;
+  /** What the running command or upload is charged if it succeeds. */
+  #plan: ChargePlan | null = null;
+  /** The limit that the running command has had as a plain state's. */
+  #plainLimitBytes: number | null = null;
   /** What the running command has reserved, and why it could not. */
   #reservedBytes = 0;
   #refusal: string | null = null;
@@ -64,16 +105,34 @@ export class StateQuota implements DirectPart {
     this.#limits = new QuotaLimits(options, this.sizes, this.#usageOf);
     this.disks = this.sizes.disks;
     this.account = this.sizes.account;
+    const { parameters, clientPolicy, hash, attachments } = options;
+    this.#parties = rulesOf(parameters).reserves ? new Parties(clientPolicy, hash) : null;
+    attachments.listeners.add((id) => {
+      const record = this.#hasCharges ? attachments.get(id) : undefined;
+      if (record !== undefined && isGone(record)) this.#reserve?.releaseAttachment(record);
+    });
+  }
+
+  /** Whether a state of pages must ask before it grows. */
+  get limitsPages(): boolean {
+    return this.isActive && this.sizes.isPaged;
   }
 
   get status(): QuotaStatus {
-    const { account } = this;
+    const { account, sizes } = this;
+    const { plainLimitBytes: limitBytes } = sizes;
+    const reserve = this.#reserve;
     let holdings: ReturnType<typeof holdingsOf> | undefined;
     const read = () =>
       (holdings ??= holdingsOf(this.#options.shares, this.#usageOf, account, this.sequences));
     return {
       bytes: this.sizes.countedBytes(true),
       quotaBytes: this.#options.parameters.quotaBytes ?? null,
+      plain: limitBytes === null ? undefined : { bytes: sizes.serviceBytes, limitBytes },
+      get reserve() {
+        const rooms = limitBytes === null ? sizes.rooms : [...sizes.rooms, sizes.plainRoom];
+        return reserve === null ? undefined : reserveStatusOf(reserve, rooms);
+      },
       diskRoomBytes: this.disks.capacity === AMPLE ? null : Math.max(0, this.sizes.diskRoom),
       // Most readers of a status do not need the shares, each of which takes a read of the tree.
       get shares() {
@@ -117,13 +176,17 @@ export class StateQuota implements DirectPart {
   open(records: Entries): void {
     this.#records = records;
     const input = new Reader(records.get(RECORD_KEY) ?? NO_RECORD);
-    this.sizes.pagedBytes = input.flag() ? input.u48() : null;
+    const has = input.u8();
+    this.sizes.pagedBytes = has & HAS.pagedBytes ? input.u48() : null;
+    const plainLimit = has & HAS.plainLimit ? input.u48() : null;
+    this.sizes.plainLimitBytes = this.sizes.isPaged ? plainLimit : null;
     this.disks.read(input);
     const owners = new Owners(records);
     const hasShares = !this.#options.shares.isEmpty;
     this.#owners = !this.sizes.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
-    if (hasShares && !this.sizes.isPaged)
-      this.sequences = new SequenceShares(this.#options.shares, this.account.sequenceSizes, records);
+    this.#reserve = this.#parties && new Reserve(records, this.#parties);
+    const rule = this.#sequenceRule();
+    this.sequences = rule && new SequenceShares(rule, this.account.sequenceSizes, records);
     this.#activate();
     this.account.onCheckpoint();
   }
@@ -132,9 +195,11 @@ export class StateQuota implements DirectPart {
     const records = present(this.#records, "an open quota at a checkpoint");
     this.account.onCheckpoint();
     SequenceShares.flush(this.sequences, records);
-    if (this.sizes.pagedBytes === null && this.disks.isEmpty) return void records.delete(RECORD_KEY);
-    const out = new Writer(256).u8(Number(this.sizes.pagedBytes !== null));
-    if (this.sizes.pagedBytes !== null) out.u48(this.sizes.pagedBytes);
+    const { pagedBytes, plainLimitBytes } = this.sizes;
+    const has = (pagedBytes === null ? 0 : HAS.pagedBytes) | (plainLimitBytes === null ? 0 : HAS.plainLimit);
+    if (has === 0 && this.disks.isEmpty) return void records.delete(RECORD_KEY);
+    const out = new Writer(256).u8(has);
+    for (const bytes of [pagedBytes, plainLimitBytes]) if (bytes !== null) out.u48(bytes);
     this.disks.write(out);
     records.put(RECORD_KEY, out.finish());
   }
@@ -156,13 +221,18 @@ export class StateQuota implements DirectPart {
   }
 
   /** To be called before a command. */
-  begin(mayExceed = false): void {
+  begin(caller: Digest, mayExceed: boolean): void {
+    this.#caller = caller;
+    this.#plan = null;
+    this.#plainLimitBytes = null;
     this.#limits.excess = mayExceed ? SCHEDULED_EXCESS : NO_EXCESS;
     this.#reservedBytes = 0;
     this.#refusal = null;
     if (this.sizes.isPaged) this.sizes.pagedBytes ??= this.sizes.measurePages();
     this.#wasNearLimit = this.#limits.isNearLimit;
-    if (!this.sizes.isPaged && (this.#wasNearLimit || this.#owners !== null))
+    if (this.sizes.isPaged) return;
+    this.#isNearReserve = this.#mayReachReserve();
+    if (this.#wasNearLimit || this.#isNearReserve || this.#owners !== null)
       this.#journal = new Journal(this.sizes.serviceEntries, this.#options.hash);
   }
 
@@ -172,21 +242,40 @@ export class StateQuota implements DirectPart {
   }
 
   /** The outcome of an announcement whose bytes do not fit. The disks may not have the other uploads yet. */
-  refusalOfUpload(caller: Digest, bytes: number): Outcome | null {
+  refusalOfUpload(caller: Digest, id: Digest, bytes: number): Outcome | null {
+    this.#caller = caller;
+    this.#plan = null;
     this.#limits.excess = NO_EXCESS;
     if (this.sizes.isPaged && this.isActive) this.sizes.pagedBytes ??= this.sizes.measurePages();
     const isFull = this.sizes.diskRoom < bytes + this.#options.attachments.totals.uploadBytes;
+    const changes = [{ name: id, bytesBefore: 0, bytesAfter: bytes }];
     const reason = isFull
       ? DISKS_FULL
-      : (this.#limits.lackOfRoom(bytes, 0, bytes, 0) ?? this.#limits.beyondShare(caller, bytes));
+      : (this.#limits.lackOfRoom(bytes, 0, bytes, 0) ??
+        this.#limits.beyondShare(caller, bytes) ??
+        this.#lackInReserve({ changes, of: "attachment" }, this.sizes.rooms, 0));
     return reason === null ? null : this.#refuse(reason);
   }
 
+  /** Charges the upload for which {@link refusalOfUpload} has just found room. */
+  commitUpload(): void {
+    this.#charge();
+  }
+
   /** Implements `Invocation.reserve` for a command with these events and scheduled commands. */
-  reserve(bytes: number, eventBytes: number, scheduledBytes: number): void {
+  reserve(bytes: number, isWhole: boolean, eventBytes: number, scheduledBytes: number): void {
     if (!Number.isInteger(bytes)) throw new TypeError("reserve takes a whole number of bytes");
     const growth = this.#reservedBytes + bytes;
-    this.#refusal = this.#limits.lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes);
+    const plain = isWhole && this.#reserve !== null ? this.sizes.plainRoom : null;
+    this.#plainLimitBytes = plain?.bytes ?? null;
+    this.#refusal =
+      this.#limits.lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes) ??
+      (plain && lackInPlain(plain, growth, this.#mayExceed)) ??
+      this.#lackInReserve(
+        growthOfPages(growth),
+        [...this.sizes.rooms, ...(plain ? [plain] : [])],
+        scheduledBytes,
+      );
     if (this.#refusal !== null) throw new Error(this.#refusal);
     this.#reservedBytes = growth;
   }
@@ -194,6 +283,7 @@ export class StateQuota implements DirectPart {
   /** To be called after a command has thrown. Returns its outcome if the quota was the cause. */
   abort(): Outcome | null {
     this.#journal = null;
+    this.#isNearReserve = false;
     return this.#refusal === null ? null : this.#refuse(this.#refusal);
   }
 
@@ -201,19 +291,29 @@ export class StateQuota implements DirectPart {
    * To be called after a command has returned. If its writes do not fit, undoes them and returns the
    * command's outcome.
    */
-  commit(caller: Digest, eventBytes: number, scheduledBytes: number): Outcome | null {
-    if (this.sizes.pagedBytes !== null)
+  commit(eventBytes: number, scheduledBytes: number): Outcome | null {
+    if (this.sizes.pagedBytes !== null) {
       this.sizes.pagedBytes = Math.max(0, this.sizes.pagedBytes + this.#reservedBytes);
+      this.sizes.plainLimitBytes ??= this.#plainLimitBytes;
+      this.#charge();
+    }
     const journal = this.#journal;
     if (journal === null) return null;
+    const caller = this.#caller;
+    const wasNearReserve = this.#isNearReserve;
     this.#journal = null;
+    this.#isNearReserve = false;
     const changes = journal.dataChanges(this.#options.traits);
     const owner = accountOf(caller);
     const share = this.#options.shares.of(owner);
     const reason =
       (this.#wasNearLimit ? this.#limits.lackFor(changes, eventBytes, scheduledBytes) : null) ??
-      this.#lackOfShare(caller, share, changes);
+      this.#lackOfShare(caller, share, changes) ??
+      (wasNearReserve
+        ? this.#lackInReserve({ changes: byEntry(changes), of: "entries" }, this.sizes.rooms, scheduledBytes)
+        : null);
     if (reason === null) {
+      this.#charge();
       for (const change of changes) this.#owners?.record(change, share === undefined ? undefined : owner);
       return null;
     }
@@ -234,7 +334,9 @@ export class StateQuota implements DirectPart {
     this.isActive =
       this.sizes.quotaBytes < Number.POSITIVE_INFINITY ||
       this.disks.capacity < AMPLE ||
-      this.#owners !== null;
+      this.#owners !== null ||
+      this.#hasCharges ||
+      (this.sizes.isPaged && this.#reserve !== null);
     for (const map of [this.sizes.serviceEntries, this.sizes.tree.ordered])
       map.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value, map) : null;
     if (!this.isActive) this.sizes.pagedBytes = null;
@@ -242,9 +344,68 @@ export class StateQuota implements DirectPart {
 
   /** Conversions and background steps write without a journal, and are never refused. */
   #onWrite(key: Uint8Array, value: Uint8Array | undefined, map: Entries | StateTree["ordered"]): void {
-    if (this.#journal !== null) return this.#journal.note(key, value, map);
-    if (value !== undefined || this.#owners === null) return;
-    this.#owners.release(this.#options.hash(map === this.sizes.tree.ordered ? hashedKeyOf(key) : key));
+    this.#journal?.note(key, value, map);
+    if (value !== undefined) return;
+    const owners = this.#journal === null ? this.#owners : null;
+    const charges = this.#hasCharges && !this.#isNearReserve ? this.#reserve?.charges : undefined;
+    if (owners === null && charges === undefined) return;
+    const name = this.#options.hash(map === this.sizes.tree.ordered ? hashedKeyOf(key) : key);
+    owners?.release(name);
+    charges?.release(name);
+  }
+
+  get #hasCharges(): boolean {
+    return this.#reserve !== null && this.#reserve.charges.ownBytes > 0;
+  }
+
+  get #mayExceed(): boolean {
+    return this.#limits.excess === SCHEDULED_EXCESS;
+  }
+
+  #sequenceRule(): SequenceRule | undefined {
+    const { shares, parameters } = this.#options;
+    if (this.sizes.isPaged) return undefined;
+    if (!shares.isEmpty) return ruleOfShares(shares);
+    const parties = parameters.quotaBytes === undefined ? null : this.#parties;
+    return parties !== null && parties.organisations > 1 ? ruleOfParties(parties) : undefined;
+  }
+
+  /** Whether a command that begins now can reach a reserve. Far from that, commands run without a journal. */
+  #mayReachReserve(): boolean {
+    const { sizes } = this;
+    const reserve = this.#reserve;
+    if (reserve === null || sizes.quotaBytes === Number.POSITIVE_INFINITY) return false;
+    const { uncheckedRoomBytes } = QUOTA_LIMITS;
+    // The size with the history spares the usual command a lookup.
+    const most = sizes.serviceBytes + sizes.attachedBytes + reserve.charges.ownBytes + uncheckedRoomBytes;
+    if (this.disks.capacity === AMPLE && RESERVE_LIMITS.perSharedLimit * most < sizes.quotaBytes)
+      return false;
+    return sizes.rooms.some((room) => reserve.takenOf(room, uncheckedRoomBytes) > 0);
+  }
+
+  /** Plans the charges of the running command or upload, or says why it does not fit into a reserve. */
+  #lackInReserve(
+    change: Pick<Demand, "changes" | "of">,
+    rooms: readonly Room[],
+    bytes: number,
+  ): string | null {
+    const { shares, schedule } = this.#options;
+    const caller = this.#caller;
+    // A share takes the place of the reserve.
+    const isExempt = change.of !== "pages" && shares.of(accountOf(caller)) !== undefined;
+    const heldBytes = bytes > 0 ? (schedule.pending?.bytesOfAccount(caller) ?? 0) : 0;
+    const isScheduled = this.#mayExceed;
+    const scheduling = bytes > 0 && !isScheduled ? { bytes, heldBytes } : undefined;
+    const demand = { changes: change.changes, of: change.of, caller, isScheduled, scheduling };
+    const verdict = this.#reserve?.judge(demand, isExempt ? [] : rooms) ?? null;
+    if (verdict !== null && "room" in verdict) return textOfLack(verdict);
+    this.#plan = verdict;
+    return null;
+  }
+
+  #charge(): void {
+    if (this.#plan !== null) this.#reserve?.charges.apply(this.#plan);
+    this.#plan = null;
   }
 
   #lackOfShare(caller: Digest, share: number | undefined, changes: readonly EntryChange[]): string | null {
@@ -257,7 +418,7 @@ export class StateQuota implements DirectPart {
 
   #refuse(text: string): Outcome {
     this.#refusedCount += 1;
-    if (text === DISKS_FULL) this.hasDiskRefusal = true;
+    if (text.startsWith(DISKS_NEARLY_FULL)) this.hasDiskRefusal = true;
     return { ok: false, code: OutcomeCode.QuotaExceeded, text };
   }
 }

@@ -2,12 +2,15 @@ import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Service } from "../../../service/interface/service.ts";
 import type { KeptHistory, ServiceTraits } from "../../../service/interface/service-traits.ts";
+import { plainLimitFor } from "../../../service/plain-state/size-limit.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";
-import type { AttachmentRecords } from "../attachments/attachment-records.ts";
+import type { AttachmentTable } from "../attachments/attachment-table.ts";
+import type { ClientPolicy } from "../clients/client-policy.ts";
 import type { Shares } from "../retention/shares.ts";
 import { Part } from "../tree/tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
+import type { Room } from "./reserve.ts";
 import { type AccountedParts, StorageAccount } from "./storage-account.ts";
 
 const UNLIMITED = Number.POSITIVE_INFINITY;
@@ -20,7 +23,8 @@ export interface StateQuotaOptions extends AccountedParts {
   readonly service: Service;
   readonly traits: ServiceTraits;
   readonly shares: Shares;
-  readonly attachments: AttachmentRecords;
+  readonly attachments: AttachmentTable;
+  readonly clientPolicy: ClientPolicy;
 }
 
 /** Entries that report each write. */
@@ -43,6 +47,8 @@ export class StateSizes {
    * limits the state.
    */
   pagedBytes: number | null = null;
+  /** The limit of a state that is serialized as a whole; null until a command has changed such a state. */
+  plainLimitBytes: number | null = null;
   readonly #options: StateQuotaOptions;
 
   constructor(options: StateQuotaOptions) {
@@ -96,6 +102,21 @@ export class StateSizes {
     const history = this.history();
     if (!history) return this.serviceBytes + this.attachedBytes;
     return this.serviceBytes - history.storedBytes + (withHistory ? history.countedBytes : 0);
+  }
+
+  /** The quota, and the disks if they are reported. A cluster without a quota has no reserve on its disks either. */
+  get rooms(): Room[] {
+    const { quotaBytes: bytes, disks } = this;
+    if (bytes === UNLIMITED) return [];
+    const quota: Room = { kind: "quota", bytes, freeBytes: bytes - this.countedBytes(false) };
+    if (disks.capacity === AMPLE) return [quota];
+    return [quota, { kind: "disks", bytes: disks.capacity + this.attachedBytes, freeBytes: this.diskRoom }];
+  }
+
+  /** The room of a state that is serialized as a whole. */
+  get plainRoom(): Room {
+    const bytes = this.plainLimitBytes ?? plainLimitFor(this.serviceBytes);
+    return { kind: "plain", bytes, freeBytes: bytes - this.serviceBytes };
   }
 
   measurePages(): number {

@@ -26,13 +26,18 @@ export type StorageStatus = {
   readonly [Kind in keyof Usage]: { readonly bytes: number; readonly limitBytes: number | null };
 };
 
+interface ScheduledBytes {
+  readonly storedBytes: number;
+  bytesOfAccount(caller: Digest): number;
+}
+
 /** The parts of the replicated state beside the service's. */
 export interface AccountedParts {
   readonly parameters: Parameters;
   readonly clients: ClientTable;
   readonly events: EventLog;
   readonly keys: KeyTable;
-  readonly schedule: { readonly pending: { readonly storedBytes: number } | null };
+  readonly schedule: { readonly pending: ScheduledBytes | null };
 }
 
 interface ServicePart {

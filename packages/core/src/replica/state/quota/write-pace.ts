@@ -1,5 +1,4 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { Reader } from "../../../wire/reader.ts";
 import type { Writer } from "../../../wire/writer.ts";
 
@@ -23,15 +22,21 @@ export const PACE_LIMITS = {
 export class WritePace {
   /** In microseconds. */
   readonly #leads = new Map<Digest, number>();
+  readonly #identityOf: (caller: Digest) => Digest;
   #now = 0;
 
-  mustWait(identity: Digest): boolean {
-    return (this.#leads.get(accountOf(identity)) ?? 0) > 1_000 * PACE_LIMITS.burstMillis;
+  constructor(identityOf: (caller: Digest) => Digest) {
+    this.#identityOf = identityOf;
+  }
+
+  mustWait(caller: Digest): boolean {
+    if (this.#leads.size === 0) return false;
+    return (this.#leads.get(this.#identityOf(caller)) ?? 0) > 1_000 * PACE_LIMITS.burstMillis;
   }
 
   /** Counts writes that would take this long at the identity's pace. */
   add(caller: Digest, seconds: number): void {
-    const identity = accountOf(caller);
+    const identity = this.#identityOf(caller);
     const lead = (this.#leads.get(identity) ?? 0) + Math.ceil(1e6 * seconds);
     this.#leads.set(identity, Math.min(lead, 1_000 * PACE_LIMITS.leadMillisMax));
     if (this.#leads.size > PACE_LIMITS.identitiesMax)
