@@ -8,12 +8,12 @@ import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import type { LocalClusterOptions } from "@destiny/operator/local/local-cluster";
 import { TemporaryCluster } from "@destiny/operator/local/temporary-cluster";
 
-interface Plan extends Pick<ClusterPlan, "replicas" | "service"> {
+interface Plan extends Pick<ClusterPlan, "service"> {
   /** Makes the founding data from the id of the founder's key. */
   readonly foundedBy?: (id: string) => ClusterPlan["founding"];
 }
 
-/** The client is a program that gets the paths of the cluster's `client.json` and of the founder's key. */
+/** The client is a program that gets the cluster's folder, and the key files of the founder, Alice and Bob. */
 export async function runCluster(
   { foundedBy, ...plan }: Plan,
   options: LocalClusterOptions,
@@ -21,10 +21,12 @@ export async function runCluster(
 ): Promise<void> {
   const temporary = new TemporaryCluster();
   try {
-    const key = join(temporary.folder, "founder.key");
-    const cluster = await temporary.found({ ...plan, founding: foundedBy?.(createClientKey(key)) }, options);
+    const keys = ["founder", "alice", "bob"].map((name) => join(temporary.folder, `${name}.key`));
+    const admission = keys.map((key) => createClientKey(key));
+    const founding = foundedBy?.(admission[0] as string);
+    const cluster = await temporary.found({ ...plan, admission, founding }, options);
     await cluster.start();
-    const args = [fileURLToPath(client), join(cluster.directory, "client.json"), key];
+    const args = [fileURLToPath(client), cluster.directory, ...keys];
     [process.exitCode] = await once(spawn(process.execPath, args, { stdio: "inherit" }), "exit");
   } finally {
     await temporary.remove();

@@ -1,12 +1,11 @@
-// Three clients of the accounts. Usage: client.js CLUSTER BANK_KEY
+// Three clients of the accounts. Usage: client.js CLUSTER BANK_KEY ALICE_KEY BOB_KEY
 import { connect, DestinyError } from "destiny";
 import { accounts } from "./service.ts";
 
-const [, , cluster = "cluster", key = "bank.key"] = process.argv;
+const [, , cluster = "cluster", key = "bank.key", aliceKey = "alice.key", bobKey = "bob.key"] = process.argv;
 const bank = await connect(cluster, { key });
-// These two get new keys, which end with this program. A real user keeps a key: `destiny key new FILE`.
-const alice = await connect(cluster);
-const bob = await connect(cluster);
+const alice = await connect(cluster, { key: aliceKey });
+const bob = await connect(cluster, { key: bobKey });
 const names = { [bank.id]: "the bank", [bob.id]: "bob" };
 try {
   await accounts(bank).transfer({ to: alice.id, amount: 100 });

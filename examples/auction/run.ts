@@ -9,7 +9,7 @@ import { openSite } from "./site.ts";
 import { tellStory } from "./story.ts";
 
 const USAGE = `Usage: npm run auction -- [--protocol NAME] [--seconds N] [--stay]
-  --protocol NAME  destiny (default), dqpbft, or another protocol of destiny init
+  --protocol NAME  dqpbft (default), destiny, or another protocol of destiny init
   --seconds N      the time to bid in the story, and the time to reveal for all lots (default: 8, or 20 with --stay)
   --stay           keep the cluster and serve the page after the story, until Ctrl-C`;
 
@@ -48,7 +48,7 @@ function readOptions() {
   try {
     const { values } = parseArgs({
       options: {
-        protocol: { type: "string", default: "destiny" },
+        protocol: { type: "string", default: "dqpbft" },
         seconds: { type: "string" },
         stay: { type: "boolean", default: false },
         help: { type: "boolean", short: "h" },

@@ -1,4 +1,4 @@
-// The built-in store on a cluster of five.
+// The built-in store on a cluster of four.
 import { runCluster } from "../run-cluster.ts";
 
-await runCluster({ replicas: 5 }, {}, new URL("client.js", import.meta.url));
+await runCluster({}, {}, new URL("client.js", import.meta.url));

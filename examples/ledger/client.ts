@@ -1,12 +1,11 @@
-// Three clients that call the ledger by its own names. Usage: client.js CLUSTER ISSUER_KEY
+// Three clients that call the ledger by its own names. Usage: client.js CLUSTER ISSUER_KEY ALICE_KEY BOB_KEY
 import { connect, DestinyError } from "destiny";
 import { ledger } from "./service.ts";
 
-const [, , cluster = "cluster", key = "issuer.key"] = process.argv;
+const [, , cluster = "cluster", key = "issuer.key", aliceKey = "alice.key", bobKey = "bob.key"] = process.argv;
 const issuer = await connect(cluster, { key });
-// These two get new keys, which end with this program. A real user keeps a key: `destiny key new FILE`.
-const alice = await connect(cluster);
-const bob = await connect(cluster);
+const alice = await connect(cluster, { key: aliceKey });
+const bob = await connect(cluster, { key: bobKey });
 try {
   await ledger(issuer).issue({ to: alice.id, amount: 100 });
   console.log("alice has", await ledger(alice).transfer({ to: bob.id, amount: 30 }), "left");

@@ -44,6 +44,18 @@ export class RefusedError extends Error {
   }
 }
 
+/** f + 1 replicas do not admit the client's key. */
+export class NotAdmittedError extends RefusedError {
+  /** How the key comes to be admitted. */
+  readonly advice: string;
+
+  constructor(advice: string, replicas: readonly ReplicaId[], mayHaveExecuted = false) {
+    super(RefusalCode.NotAdmitted, replicas, undefined, mayHaveExecuted);
+    this.message += `. ${advice}`;
+    this.advice = advice;
+  }
+}
+
 /**
  * Later requests of this key have executed, and it is no longer known whether this request executed. Another
  * process may be using the same key.
@@ -76,8 +88,8 @@ export class ConnectError extends Error {
 
 /** f + 1 replicas have refused the connection, because the cluster does not admit the client's key. */
 export class UnlistedError extends ConnectError {
-  constructor() {
-    super(describeRefusal(RefusalCode.NotAdmitted));
+  constructor(advice: string) {
+    super(`${describeRefusal(RefusalCode.NotAdmitted)}. ${advice}`);
   }
 }
 
@@ -96,9 +108,9 @@ export class OldClusterError extends ConnectError {
  * the key was removed, or may execute if the key is added again.
  */
 export class RemovedError extends DeadlineError {
-  constructor() {
+  constructor(advice: string) {
     super(
-      `${describeRefusal(RefusalCode.NotAdmitted)}. A request that was under way may have executed`,
+      `${describeRefusal(RefusalCode.NotAdmitted)}. A request that was under way may have executed. ${advice}`,
       true,
     );
   }
@@ -187,7 +199,7 @@ const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [RefusalCode.BadSignature, "the request's signature is bad"],
   [
     RefusalCode.NotAdmitted,
-    "this client may not submit: its key is not in the genesis and was never added, or it was removed",
+    "the cluster does not admit this key",
   ],
   [RefusalCode.NotCoordinator, "another replica coordinates this client"],
   [RefusalCode.TimestampUsed, "a request with this timestamp has executed"],

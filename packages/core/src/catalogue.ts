@@ -163,7 +163,13 @@ export function fewestReplicas(name: string, least: number): number {
   return n;
 }
 
+/** Whether the protocol is safe only while no signer is compromised. */
+export function trustsSigners(protocol: Protocol): boolean {
+  return protocol.faults(1).kind === "hybrid";
+}
+
 /** The size of a new cluster for which none is chosen: 5 with trusted signers, and else the fewest of which one may fail. */
 export function defaultReplicas(name: string): number {
-  return fewestReplicas(name, findProtocol(name)?.faults(5).kind === "hybrid" ? 5 : 4);
+  const protocol = findProtocol(name);
+  return fewestReplicas(name, protocol !== undefined && trustsSigners(protocol) ? 5 : 4);
 }

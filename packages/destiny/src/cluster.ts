@@ -1,5 +1,5 @@
-import { accessSync, constants, statSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { statSync } from "node:fs";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
@@ -28,17 +28,10 @@ export async function describeCluster(
   return place instanceof URL ? fetchCluster(place) : parseCluster(place, "the object");
 }
 
-/** The path of the `client.key` beside the source's `client.json`, if this process can read one there. */
-export function defaultKeyOf(source: ClusterSource = fromEnvironment()): string | undefined {
+/** The path of the source's `client.json`, if that is a file on this machine. */
+export function fileOf(source: ClusterSource = fromEnvironment()): string | undefined {
   const place = placeOf(source);
-  if (typeof place !== "string") return undefined;
-  const path = join(dirname(place), CLUSTER_FILES.clientKey);
-  try {
-    accessSync(path, constants.R_OK);
-    return path;
-  } catch {
-    return undefined;
-  }
+  return typeof place === "string" ? resolve(place) : undefined;
 }
 
 /** The path of a `client.json` on this machine, the URL of one elsewhere, or its content. */

@@ -1,10 +1,13 @@
 import { fileURLToPath } from "node:url";
+import { type AdviceWords, LIBRARY_WORDS } from "@destiny/client/admission-advice";
+import { keyBeside } from "@destiny/node/configuration/key-beside";
+import { shellWord } from "@destiny/system/process/shell-word";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
 import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 import { type KeyOpener, openKeyring } from "@destiny/client/sealed/key-opener";
-import { type ClusterSource, defaultKeyOf, describeCluster } from "./cluster.ts";
+import { type ClusterSource, describeCluster, fileOf } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
 import { DestinyError, toDestinyError } from "./errors.ts";
@@ -29,9 +32,17 @@ export async function connect(source?: ClusterSource, options: ConnectOptions = 
   checkConnectOptions(options, { ...CONNECT_OPTIONS, sealingKey: true });
   const { key: given, sealingKey, ...common } = options;
   const cluster = await describeCluster(source);
+  const file = fileOf(source);
   // A listed key cannot act for a user.
-  const key = given ?? (options.certificate === undefined ? defaultKeyOf(source) : undefined);
-  return openConnection({ cluster, key: await readKey(key), opener: await readOpener(sealingKey) }, common);
+  const takesDefault = given === undefined && file !== undefined && options.certificate === undefined;
+  const key = await readKey(takesDefault ? keyBeside(file, "clientKey") : given);
+  return openConnection({ cluster, key, opener: await readOpener(sealingKey), words: wordsFor(file) }, common);
+}
+
+function wordsFor(file: string | undefined): AdviceWords {
+  if (file === undefined) return LIBRARY_WORDS;
+  const keyless = `The connection has drawn the key, because it can read no client.key beside ${file}: pass the option key`;
+  return { ...LIBRARY_WORDS, cluster: `--connect ${shellWord(file)}`, keyless };
 }
 
 /**

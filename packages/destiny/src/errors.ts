@@ -47,7 +47,7 @@ export type ErrorCode =
    * again.
    */
   | "TIMEOUT"
-  /** The cluster does not admit this key: the key is not on the list of clients, or was removed. */
+  /** The cluster does not admit this key: the key is not on the list of clients, or was removed. The message has the command that admits it. */
   | "NOT_ADMITTED"
   /** The user certificate is invalid, or does not fit this key or cluster. The message says why. */
   | "BAD_CERTIFICATE"
@@ -269,12 +269,7 @@ function describeFailed({ code }: OperationFailedError): Described {
 
 function describeRefused(code: RefusalCode, mayHaveExecuted: boolean): Described {
   if (code === RefusalCode.Malformed) return ["BAD_ARGUMENT", ""];
-  if (code !== RefusalCode.NotAdmitted) return ["REFUSED", "", mayHaveExecuted];
-  return [
-    "NOT_ADMITTED",
-    '. Connect with a key that `destiny clients list` shows: { key: "client.key" } is the one that `destiny init` wrote beside client.json',
-    mayHaveExecuted,
-  ];
+  return [code === RefusalCode.NotAdmitted ? "NOT_ADMITTED" : "REFUSED", "", mayHaveExecuted];
 }
 
 const USER_CODES: Partial<Record<UserErrorReason, ErrorCode>> = {

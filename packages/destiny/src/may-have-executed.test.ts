@@ -38,7 +38,7 @@ test.each<[string, string, () => Promise<unknown>]>([
     () => done().execute(() => ({ bytes: Uint8Array.of(0) }), unreadable),
   ],
   ["a result of another service", "UNKNOWN_OPERATION", () => put(done(7, 7, 7))],
-  ["the removal of the key", "NOT_ADMITTED", () => put(failing(new RemovedError()))],
+  ["the removal of the key", "NOT_ADMITTED", () => put(failing(new RemovedError("")))],
   ["an expired request", "TIMEOUT", () => put(failing(errorOfRefusal(RefusalCode.Expired, [0, 1])))],
   ["a refusal of the key of a sent request", "NOT_ADMITTED", () => put(refusing(RefusalCode.NotAdmitted))],
   ["a refusal of a later version", "REFUSED", () => put(refusing(99 as RefusalCode))],

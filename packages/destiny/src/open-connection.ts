@@ -48,7 +48,7 @@ export const CONNECT_OPTIONS: OptionNames<
 };
 
 /** What an environment adds: how it reaches the replicas, and the key. */
-type Surroundings = Pick<ClientOptions, "cluster" | "links"> & {
+type Surroundings = Pick<ClientOptions, "cluster" | "links" | "words"> & {
   readonly key?: Uint8Array | SigningKey | undefined;
   readonly opener?: KeyOpener | undefined;
 };

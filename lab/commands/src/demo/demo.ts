@@ -1,8 +1,10 @@
-import { jsonOption, replicasOption } from "@destiny/cli/options/options";
+import { jsonOption } from "@destiny/cli/options/options";
+import { clusterSizeOption } from "@destiny/cli/options/protocol-options";
 import { protocolOption } from "@destiny/cli/options/replica-options";
 import { interruption } from "@destiny/cli/output/interruption";
 import { formatPairs, printJson, printLine, round } from "@destiny/cli/output/print";
 import { Progress } from "@destiny/cli/output/progress";
+import { DEFAULT_PROTOCOL, defaultReplicas } from "@destiny/core/catalogue";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Command } from "commander";
 import { type ThrowawayScene, withThrowawayCluster } from "../throwaway-cluster.ts";
@@ -45,20 +47,20 @@ interface DemoReport {
 export function demoCommand(): Command {
   return new Command("demo")
     .description("see a cluster survive a crash, in under a minute")
-    .addOption(replicasOption().default(5))
-    .addOption(protocolOption().default("destiny"))
+    .addOption(clusterSizeOption())
+    .addOption(protocolOption().default(DEFAULT_PROTOCOL))
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
     .action(demo);
 }
 
 interface DemoOptions {
-  readonly replicas: number;
+  readonly replicas?: number;
   readonly protocol: string;
   readonly json?: true;
 }
 
-async function demo({ replicas, protocol, json }: DemoOptions): Promise<void> {
+async function demo({ protocol, replicas = defaultReplicas(protocol), json }: DemoOptions): Promise<void> {
   const scene = { signal: interruption(), progress: new Progress() };
   const startedAt = performance.now();
   const measured = await withThrowawayCluster({ replicas, protocol }, scene, perform);

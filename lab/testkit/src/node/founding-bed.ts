@@ -32,7 +32,7 @@ export class FoundingBed {
 
   async founder(plan: Partial<FounderPlan> = {}): Promise<string> {
     const directory = this.fresh();
-    await createFounder({ directory, host: `host-${this.#paths}.example.org`, protocol: "destiny", ...plan });
+    await createFounder({ directory, host: `host-${this.#paths}.example.org`, ...plan });
     return directory;
   }
 
@@ -41,7 +41,8 @@ export class FoundingBed {
   }
 
   async assemble(cards: readonly string[], plan: Partial<AssemblyPlan> = {}): Promise<Genesis> {
-    return (await assembleCluster({ cards, directory: this.fresh(), ...plan })).genesis;
+    const admission = plan.from ? undefined : [];
+    return (await assembleCluster({ cards, directory: this.fresh(), admission, ...plan })).genesis;
   }
 
   /** The path of a founder's card with other fields, which that founder has signed. */

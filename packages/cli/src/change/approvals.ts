@@ -9,7 +9,8 @@ import { isThere } from "@destiny/system/files/read-text";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT, UsageError } from "../output/failure.ts";
 import { invocation } from "../output/invocation.ts";
-import { type ChangeOptions, clusterWords } from "./change-options.ts";
+import { clusterWords } from "../cluster/find-cluster.ts";
+import type { ChangeOptions } from "./change-options.ts";
 import type { ChangeOutput } from "./change-output.ts";
 
 const CHANGE_FILE = "change.json";

@@ -2,7 +2,6 @@ import type { Choices } from "@destiny/operator/changes/plan";
 import { type Command, Option } from "commander";
 import { withClusterOptions } from "../cluster/find-cluster.ts";
 import { jsonOption, repeated, whole } from "../options/options.ts";
-import { shellWord } from "../output/command-name.ts";
 import type { SignerOptions } from "./signer-options.ts";
 
 const MEMBER_MAX = 65_535;
@@ -62,10 +61,4 @@ export function withDraftOptions(command: Command): Command {
       ]),
     )
     .option("--replace-pending", "replace another change that is pending");
-}
-
-/** The option that names the cluster, for a command that a message suggests. */
-export function clusterWords({ dir, connect }: ChangeOptions): string {
-  if (connect !== undefined) return `--connect ${shellWord(connect)}`;
-  return dir === undefined ? "--connect client.json" : `--dir ${shellWord(dir)}`;
 }

@@ -13,13 +13,13 @@ import { approve, missingApprovals, type Proposal } from "@destiny/operator/chan
 import { describeDifference } from "@destiny/operator/changes/review/difference";
 import { withUsableStandbyKeys } from "@destiny/operator/changes/standby-keys";
 import { type Survey, surveyCluster } from "@destiny/operator/changes/survey";
-import { descriptionPath } from "../cluster/find-cluster.ts";
+import { clusterWords, descriptionPath } from "../cluster/find-cluster.ts";
 import { Failure } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
 import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { describeApprovals, leaveForApproval, readSeeds, withSavedApprovals } from "./approvals.ts";
-import { type ChangeOptions, clusterWords } from "./change-options.ts";
+import type { ChangeOptions } from "./change-options.ts";
 import { ChangeOutput } from "./change-output.ts";
 import { describeChangedModules } from "./changed-modules.ts";
 import { signerChoicesOf } from "./signer-options.ts";

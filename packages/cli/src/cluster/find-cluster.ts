@@ -1,4 +1,5 @@
 import { dirname, join, resolve } from "node:path";
+import type { AdviceWords } from "@destiny/client/admission-advice";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { REPLICAS_MAX, type ReplicaId } from "@destiny/core/kernel/ids";
@@ -7,6 +8,7 @@ import { readClientKey } from "@destiny/node/configuration/key-files";
 import { isThere } from "@destiny/system/files/read-text";
 import { type Command, Option } from "commander";
 import { deadlineOption, whole } from "../options/options.ts";
+import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { readCertificateFile } from "../users/certificate-file.ts";
 
@@ -26,7 +28,7 @@ export interface ClientOptions {
 /** Adds the options that name the cluster, the client's key, the coordinator and the deadline. */
 export function withClientOptions(command: Command): Command {
   return withClusterOptions(command)
-    .option("--key <file>", "key of the client (default: client.key beside client.json, or a new key)")
+    .option("--key <file>", "key of the client (default: client.key beside client.json)")
     .addOption(certificateOption())
     .addOption(
       new Option(
@@ -61,6 +63,21 @@ export function descriptionPath({ dir, connect: file }: Pick<ClientOptions, "dir
   if (file !== undefined) return file;
   if (dir !== undefined) return join(dir, CLUSTER_FILES.client);
   throw new UsageError("which cluster? Give --dir FOLDER, or --connect client.json");
+}
+
+/** The option that names the cluster, for a command that a message suggests. */
+export function clusterWords({ dir, connect }: Pick<ClientOptions, "dir" | "connect">): string {
+  if (connect !== undefined) return `--connect ${shellWord(connect)}`;
+  return dir === undefined ? "--connect client.json" : `--dir ${shellWord(dir)}`;
+}
+
+/** The words with which a command advises the holder of a refused key. */
+export function adviceWordsOf(options: Pick<ClientOptions, "dir" | "connect">): AdviceWords {
+  return {
+    command: "destiny",
+    cluster: clusterWords(options),
+    keyless: "The command has drawn the key, because no client.key lies beside client.json: give --key FILE",
+  };
 }
 
 /** The client's key; undefined if the options name none and no `client.key` lies beside the description. */

@@ -1,4 +1,6 @@
 import { resolve } from "node:path";
+import { admissionAdvice } from "@destiny/client/admission-advice";
+import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import type { Command } from "commander";
 import { type Connection, connect, DestinyError, type ErrorCode } from "destiny";
 import { checkReplica } from "../options/options.ts";
@@ -6,7 +8,7 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { interruption, pause } from "../output/interruption.ts";
 import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
-import { type ClientOptions, certificateOf, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
+import { type ClientOptions, adviceWordsOf, certificateOf, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
 import { keepClientFile } from "./keep-client-file.ts";
 
 /** The codes of the errors that mean wrong usage, which has exit status 2. */
@@ -46,7 +48,8 @@ export async function useConnection<T>(
     db = await openConnection(options, key);
     return await work(db);
   } catch (error) {
-    throw error instanceof DestinyError ? failureOf(error, messageOf(error)) : error;
+    if (!(error instanceof DestinyError)) throw error;
+    throw failureOf(error, error.code === "NOT_ADMITTED" ? unlistedMessage(error, options, key) : messageOf(error));
   } finally {
     await db?.close();
   }
@@ -88,10 +91,17 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
  * The message of a client's error. Advice names flags in place of the library's options, and a refusal shows
  * its code and data.
  */
-function messageOf({ code, message, cause, refusal, versions }: DestinyError): string {
+function messageOf({ message, refusal, versions }: DestinyError): string {
   if (refusal !== undefined) return `${message} (refusal ${refusal.code}: ${JSON.stringify(refusal.data)})`;
   if (versions?.client === null) return `${message}: give --service-version`;
   if (code === "CURSOR_TOO_OLD") return message.replace('after: "oldest"', "--after oldest");
-  if (code !== "NOT_ADMITTED" || !(cause instanceof Error)) return message;
-  return `${cause.message}. Give --key with a key that the cluster admits: see destiny clients list. A certified key needs its --certificate`;
+  return message;
+}
+
+function unlistedMessage({ mayHaveExecuted }: DestinyError, options: ClientOptions, key: Uint8Array | undefined): string {
+  return [
+    `the cluster does not admit this key${options.key && !options.certificate ? ", unless it has a --certificate" : ""}`,
+    ...(mayHaveExecuted ? ["The call may have executed"] : []),
+    admissionAdvice(key && publicKeyOf(key), adviceWordsOf(options)),
+  ].join(". ");
 }

@@ -11,7 +11,7 @@ import { describeReaders, historyOf, isHistoryClosed } from "@destiny/node/genes
 import { issuersOf } from "@destiny/node/genesis/issuers";
 import { nameParts, partsOf, withOwner } from "@destiny/node/genesis/owners";
 import { canOnePartyFillDisks } from "@destiny/node/genesis/quota";
-import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
+import { describeSurvival } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/operator/changes/seats";
 import type { RestoredExport } from "@destiny/operator/export/restore";
 import { restoredKeyWarnings } from "@destiny/operator/export/restored-keys";
@@ -84,9 +84,8 @@ export function printGenesis(genesis: Genesis, named: NamedExport, cards?: reado
   const all = sectionsOf(genesis, named);
   const sections = cards === undefined ? all : withoutCardKeys(all, readFounders(cards));
   const rows = sections.flatMap(([label, lines]) => under(label, lines.map(printable)));
-  const sentences = [describeSurvival(genesis), intruderAdviceOf(genesis)];
   printLine(`${formatPairs(rows)}\n\n${memberTable(genesis)}`);
-  printLine(`\n${sentences.filter((sentence) => sentence !== null).join("\n")}`);
+  printLine(`\n${describeSurvival(genesis)}`);
 }
 
 function memberTable(genesis: Genesis): string {

@@ -19,7 +19,7 @@ import { writeBelow } from "./units.ts";
 
 const bed = new FoundingBed();
 afterAll(() => bed.remove());
-const others = await bed.founders(2);
+const others = await bed.founders(3);
 
 async function newPlan(project = bed.fresh()) {
   const root = bed.fresh();
@@ -66,7 +66,7 @@ test("the warnings of accept come before anything changes, and cards are compare
     "no auditor's key",
   );
   expect(warnings.join()).toMatch(/One administrator can replace.*The history is open/);
-  await expect(installReplica({ ...plan, cards: others })).rejects.toThrow("has none of the 2 cards");
+  await expect(installReplica({ ...plan, cards: others })).rejects.toThrow("has none of the 3 cards");
 });
 
 test("a folder that the installation would break is refused", async () => {

@@ -1,5 +1,6 @@
 import { accessSync, constants } from "node:fs";
 import { delimiter, dirname, join, relative } from "node:path";
+import { shellWord } from "@destiny/system/process/shell-word";
 
 /** The headings of `destiny help --all`, each with its commands. */
 export const COMMAND_GROUPS = {
@@ -73,12 +74,18 @@ let own: string | undefined;
  * but in a clone or a project the shell needs `npx destiny up`.
  */
 export function asTyped(text: string): string {
+  const command = ownCommand();
+  return command === NAME ? text : text.replaceAll(MENTION, `${command} `);
+}
+
+/** The words with which this user runs this program. */
+export function ownCommand(): string {
   own ??= commandNameOf({
     env: process.env,
     directory: process.env["INIT_CWD"] ?? process.cwd(),
     script: process.argv[1] ?? NAME,
   });
-  return own === NAME ? text : text.replaceAll(MENTION, `${own} `);
+  return own;
 }
 
 /** The command by which the user's shell finds this program. */
@@ -91,10 +98,7 @@ export function commandNameOf({ env, directory, script }: Caller): string {
   return `node ${shellWord(near.startsWith("..") ? script : near)}`;
 }
 
-/** Quotes an argument, if necessary, so that a shell takes it as one word. */
-export function shellWord(text: string): string {
-  return /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
-}
+export { shellWord };
 
 function isInProject(directory: string): boolean {
   if (isCommand(join(directory, PROJECT_COMMANDS, NAME))) return true;

@@ -14,7 +14,7 @@ import { shellWord } from "../output/command-name.ts";
 import { formatTable } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { regionsOf } from "../wan/regions.ts";
-import { localAdviceOf } from "./local-advice.ts";
+import { LOCAL_ADVICE } from "./local-advice.ts";
 
 /** Says whether the cluster goes on without a lost replica, and how to start that replica. */
 export function describeRest(
@@ -87,7 +87,7 @@ export function membersOf(
   const { n, f } = description.faults;
   const heading = `${whatRuns(genesis)}: ${n} replicas of which ${f} may fail, in ${directory}`;
   const table = formatTable(["id", "clients", "HTTP", "pid", ...(regions ? ["region"] : [])], rows);
-  return `${heading}\n\n${table}\n\n${describeSurvival(genesis)}\n${localAdviceOf(genesis)}`;
+  return `${heading}\n\n${table}\n\n${describeSurvival(genesis)}\n${LOCAL_ADVICE}`;
 }
 
 /** What is printed once the cluster serves. */

@@ -19,7 +19,7 @@ import { regionsOf } from "../wan/regions.ts";
 import { forward, isForGateway } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
 import { guard, hasKey } from "./guard.ts";
-import { localAdviceOf } from "./local-advice.ts";
+import { LOCAL_ADVICE } from "./local-advice.ts";
 import { type MemberChange, MemberChanges } from "./member-changes.ts";
 import { PageClients } from "./page-clients.ts";
 import { callAsUser, type PageUser } from "./page-user.ts";
@@ -194,7 +194,7 @@ export class PageServer {
         quorum,
         keyValue,
         survives: describeSurvival(genesis),
-        advice: localAdviceOf(genesis),
+        advice: LOCAL_ADVICE,
       },
       replicas,
       local: {

@@ -360,6 +360,7 @@ export class Client {
       user: this.key.user,
       client: this,
       reachability: this.#reachability,
+      advice: this.#parts.options.admissionAdvice ?? "",
       session: () => this.#session,
       relink: () => this.#relink(),
       end: (error) => {

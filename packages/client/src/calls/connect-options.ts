@@ -1,4 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import type { AdviceWords } from "../admission-advice.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { OnEpoch } from "../epochs/on-epoch.ts";
 import type { SigningKey } from "../keys/signing-key.ts";
@@ -68,6 +69,8 @@ export interface ConnectOptions {
   readonly onEpoch?: OnEpoch | undefined;
   /** Called with a warning: proof verification will be slow, or a function in these options has begun to fail. */
   readonly log?: (line: string) => void;
+  /** The words of the advice that a refused key gets; those for a program by default. */
+  readonly words?: AdviceWords | undefined;
 }
 
 /** Options of one submission. */
@@ -87,6 +90,8 @@ export interface FullOptions
   readonly followsAdvice: boolean;
   /** Whether the program has chosen `pipeline`. */
   readonly hasFixedPipeline?: boolean;
+  /** The end of each error that says that the cluster does not admit the key. */
+  readonly admissionAdvice?: string;
 }
 
 /** The defaults of the numeric options. */

@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { RefusalCode, type Reply } from "@destiny/core/wire/clients/reply";
+import type { Reply } from "@destiny/core/wire/clients/reply";
 import { userRefusalIn } from "@destiny/core/wire/clients/user-refusal";
-import { OldClusterError, RefusedError, RemovedError, UNLISTED_REASON } from "../client-errors.ts";
+import { NotAdmittedError, OldClusterError, RemovedError, UNLISTED_REASON } from "../client-errors.ts";
 import type { ClusterDescription } from "../cluster-description.ts";
 import type { Session } from "../session/session.ts";
 import type { CertifiedUser, UserListener } from "../users/certified-user.ts";
@@ -14,6 +14,8 @@ interface AdmissionParts {
   readonly user: CertifiedUser | undefined;
   readonly client: { readonly calls: Calls; readonly cluster: ClusterDescription };
   readonly reachability: Reachability;
+  /** How the key comes to be admitted. */
+  readonly advice: string;
   session(): Session;
   /** Opens all links of the client again. */
   relink(): void;
@@ -97,15 +99,15 @@ export class KeyAdmission implements UserListener {
   }
 
   #check(): void {
-    const { reachability, user, client, session } = this.#parts;
+    const { reachability, user, client, session, advice } = this.#parts;
     if (reachability.checkOld(client.cluster)) {
       client.calls.refusal = () => new OldClusterError();
       return session().rejectAll(client.calls.refusal);
     }
-    const refusing = reachability.checkRefused(client.cluster);
+    const refusing = reachability.checkRefused(client.cluster, advice);
     const error = user?.error;
-    const refusal = refusing === null ? undefined : () => new RefusedError(RefusalCode.NotAdmitted, refusing);
+    const refusal = refusing === null ? undefined : () => new NotAdmittedError(advice, refusing);
     client.calls.refusal = error === undefined ? refusal : () => error.forCall(false);
-    if (refusal !== undefined) session().rejectAll((isSent) => (isSent ? new RemovedError() : refusal()));
+    if (refusal !== undefined) session().rejectAll((isSent) => (isSent ? new RemovedError(advice) : refusal()));
   }
 }

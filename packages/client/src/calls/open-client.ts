@@ -1,7 +1,9 @@
 import { randomBytes } from "node:crypto";
+import { toHex } from "@destiny/core/wire/hex";
 import { helloStatement } from "@destiny/core/wire/statement";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { runningMillis } from "@destiny/system/time/running-time";
+import { admissionAdvice, LIBRARY_WORDS } from "../admission-advice.ts";
 import { shareVerifier } from "../epochs/shared-verifiers.ts";
 import { ExternalKey } from "../keys/external-key.ts";
 import { LinkPool } from "../links/link-pool.ts";
@@ -51,7 +53,8 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
     };
     const shared = { cluster, pool, onEpoch: options.onEpoch, openLocalLink, sharesLinks, proofs, release };
     const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
-    client = new Client({ ...shared, key, first, options: { ...full, connectMillis } }, probe);
+    const advice = admissionAdvice(hasNewKey ? undefined : toHex(key.publicKey), options.words ?? LIBRARY_WORDS);
+    client = new Client({ ...shared, key, first, options: { ...full, connectMillis, admissionAdvice: advice } }, probe);
     if (client.cluster === cluster) distances?.passTo(client.ranking);
     startRenewals(client);
     client.start();

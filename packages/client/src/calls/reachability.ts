@@ -62,10 +62,10 @@ export class Reachability {
   }
 
   /** Updates and returns {@link refusedBy}. Rejects {@link wait} if the cluster refuses the key. */
-  checkRefused({ faults }: ClusterDescription): ReplicaId[] | null {
+  checkRefused({ faults }: ClusterDescription, advice: string): ReplicaId[] | null {
     const refusing = this.downFor(UNLISTED_REASON);
     this.refusedBy = refusing.length >= faults.oneCorrect ? refusing : null;
-    if (this.refusedBy !== null) this.#onReached?.(new UnlistedError());
+    if (this.refusedBy !== null) this.#onReached?.(new UnlistedError(advice));
     return this.refusedBy;
   }
 

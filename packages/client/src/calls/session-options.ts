@@ -27,6 +27,7 @@ export function sessionOptionsOf(
     faults,
     plainReplies: replyScheme.kind === "plain",
     firstReplica: typeof first === "number" ? first : defaultCoordinatorOf(first, faults.n),
+    admissionAdvice: options.admissionAdvice,
     leavesSlow: options.leavesSlow,
     followsAdvice: options.followsAdvice,
     pipeline: Math.min(options.pipeline, pipeline),

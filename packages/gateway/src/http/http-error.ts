@@ -5,6 +5,7 @@ import {
   DeadlineError,
   OldClusterError,
   OverloadedError,
+  NotAdmittedError,
   ReadRefusedError,
   RefusedError,
   SubscriptionLimitError,
@@ -139,11 +140,12 @@ export function toSentence(message: string): string {
 }
 
 function httpErrorOfRefusal(error: RefusedError): HttpError {
+  const advice = error instanceof NotAdmittedError ? ` ${error.advice}` : "";
   if (error.mayHaveExecuted)
     return new HttpError(504, "unknown-outcome", toSentence(error.message), RETRY_HEADERS);
   switch (error.code) {
     case RefusalCode.NotAdmitted:
-      return new HttpError(403, "not-admitted", "The cluster does not admit this gateway's key.");
+      return new HttpError(403, "not-admitted", `The cluster does not admit this gateway's key.${advice}`);
     case RefusalCode.Malformed:
       return new HttpError(413, "too-large", error.message);
     case RefusalCode.Busy:

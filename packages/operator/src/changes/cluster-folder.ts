@@ -101,7 +101,7 @@ export function unlistedSubmitterError(what: string, hasClientKey: boolean): Con
     `only a client that the cluster lists can submit ${what}, and ` +
       (hasClientKey
         ? "the key of --client-key is not listed: name another"
-        : "an administrator is not a client by itself: add --client-key FILE with the key of a listed client"),
+        : "an administrator is not a client by itself: add --client-key FILE with the key of a listed client, or with a replica's folder"),
   );
 }
 

@@ -22,9 +22,9 @@ import { type Expectations, reviewGenesis } from "./review.ts";
 
 const bed = new FoundingBed();
 afterAll(() => bed.remove());
-const admins = [bed.newId(), bed.newId(), bed.newId()];
-const cards = await bed.founders(3, (i) => ({ administrator: admins[i] }));
-const [a, b, c] = cards as [string, string, string];
+const admins = [bed.newId(), bed.newId(), bed.newId(), bed.newId()];
+const cards = await bed.founders(4, (i) => ({ administrator: admins[i] }));
+const [a, b, c, d] = cards as [string, string, string, string];
 const stranger = await bed.founder();
 const genesis = await bed.assemble(cards);
 const another = await bed.assemble(cards, { name: "another" });
@@ -56,14 +56,14 @@ function expectComplete(directory: string): void {
   expect(readSignerKey(join(directory, "signer"))).toMatchObject({
     preamble: preambleOf(genesis),
     replica: 1,
-    instances: 4,
+    instances: 5,
   });
 }
 
 test("a folder starts only after it has accepted, and accepts one genesis for good", async () => {
   const directory = copyOf(b);
   expect(() => loadReplicaConfiguration(directory)).toThrow("has not accepted a genesis yet");
-  const expected = { cards: [c, a, b], administrator: admins[1], identity: toHex(clusterOf(genesis)) };
+  const expected = { cards: [c, a, d, b], administrator: admins[1], identity: toHex(clusterOf(genesis)) };
   expect(await acceptGenesis({ genesis, directory, ...expected })).toMatchObject({ id: 1, isNew: true });
   expectComplete(directory);
 
@@ -126,7 +126,7 @@ const withAdmins = (keys: string[]): Genesis => ({ ...genesis, administrators: {
 const threshold = { kind: "threshold", threshold: 2, groupKey: "", shareKeys: [] } as const;
 
 test.each<[string, () => Genesis | Promise<Genesis>, Expectations, RegExp]>([
-  ["lacks the card", () => bed.assemble([a, c, stranger]), {}, /does not have the card/],
+  ["lacks the card", () => bed.assemble([a, c, d, stranger]), {}, /does not have the card/],
   [
     "has another reply key",
     () => withSeatOfB({ replyKey: cardOf(stranger).replyKey }),
@@ -142,7 +142,7 @@ test.each<[string, () => Genesis | Promise<Genesis>, Expectations, RegExp]>([
     "has a member beside the cards",
     () => bed.assemble([...cards, stranger]),
     { cards },
-    /replica 3 .* has none of the 3 cards/,
+    /replica 4 .* has none of the 4 cards/,
   ],
   ["lacks one of the cards", () => genesis, { cards: [...cards, stranger] }, /does not have the card/],
   [
@@ -172,8 +172,18 @@ test.each<[string, () => Genesis | Promise<Genesis>, Expectations, RegExp]>([
   expect(filesIn(b)).toEqual(before);
 });
 
+test("a card of an earlier release does not found a protocol that trusts its embedded signer", async () => {
+  const directory = copyOf(b);
+  cpSync(bed.resigned(b, { protocol: "destiny" }), join(directory, "member.json"));
+  const before = filesIn(directory);
+  await expect(acceptGenesis({ genesis: { ...genesis, protocol: "destiny" }, directory })).rejects.toThrow(
+    "destiny trusts its signers",
+  );
+  expect(filesIn(directory)).toEqual(before);
+});
+
 test("a genesis with a false proof of possession of another member is refused", async () => {
-  const sound = await bed.assemble(await bed.founders(3, () => ({ certificates: "multisig" })));
+  const sound = await bed.assemble(await bed.founders(4, () => ({ certificates: "multisig" })));
   await reviewGenesis(sound);
   const seats = seatsOf(sound);
   const last = present(seats[2], "a seat");
@@ -190,6 +200,7 @@ test("no secret of a folder is in a card, in the assembled files, or in another 
   const assembled = await assembleCluster({
     cards: folders.map((each) => join(each, "member.json")),
     directory,
+    admission: [],
   });
   for (const folder of folders) await acceptGenesis({ genesis: assembled.genesis, directory: folder });
   const textOf = (folder: string): string => [...filesIn(folder).values()].join();
@@ -212,7 +223,7 @@ test("a machine with an external signer never gets a signer's keys, and its next
   const signer = drawSignerCard();
   const next = drawSignerCard();
   const directory = await bed.founder({ signer });
-  const mixed = await bed.assemble([a, b, directory]);
+  const mixed = await bed.assemble([a, b, directory, d]);
   await acceptGenesis({ genesis: mixed, directory });
   await expect(drawNextKeys(directory)).rejects.toThrow("--signer");
   await expect(drawNextKeys(directory, signer)).rejects.toThrow("already serves replica 2");

@@ -19,6 +19,7 @@ import { makeDraft } from "../init/new-folder.ts";
 import { type ExportChoice, openFirstState } from "./first-state.ts";
 import { readFounder } from "./founding-cards.ts";
 import { type Expectations, numberOfFounder, reviewGenesis } from "./review.ts";
+import { checkFoundersSigners } from "./trusted-signers.ts";
 
 const DRAFT_NAME = "accept";
 
@@ -62,6 +63,7 @@ export async function acceptGenesis(plan: AcceptPlan): Promise<Accepted> {
   const isNew = !isCommittedTo(directory, genesis);
   await reviewGenesis(genesis, plan);
   const id = numberOfFounder(genesis, readFounder(directory));
+  if (isNew) checkFoundersSigners(genesis);
   const opened = plan.from && (await openFirstState(genesis, plan.from));
   if (isNew) await commitToGenesis(directory, { ...plan, id, opened });
   // Check again: another process may have committed the folder to another genesis meanwhile.

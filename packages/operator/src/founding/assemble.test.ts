@@ -15,15 +15,15 @@ import { warningsOf } from "./warnings.ts";
 
 const bed = new FoundingBed();
 afterAll(() => bed.remove());
-const admins = [bed.newId(), bed.newId(), bed.newId()];
-const cards = await bed.founders(3, (i) => ({ administrator: admins[i] }));
-const [a, b, c] = cards as [string, string, string];
+const admins = [bed.newId(), bed.newId(), bed.newId(), bed.newId()];
+const cards = await bed.founders(4, (i) => ({ administrator: admins[i] }));
+const [a, b, c, d] = cards as [string, string, string, string];
 const multisig = (await bed.founders(3, () => ({ certificates: "multisig" }))) as [string, string, string];
 
 test("the same cards and options give the same two files, and no key", async () => {
   const one = bed.fresh();
   const other = bed.fresh();
-  for (const directory of [one, other]) await assembleCluster({ cards, directory, name: "ours" });
+  for (const directory of [one, other]) await assembleCluster({ cards, directory, name: "ours", admission: [] });
   expect([...filesIn(one).keys()]).toEqual(["client.json", "genesis.json"]);
   expect(filesIn(one)).toEqual(filesIn(other));
 });
@@ -31,14 +31,18 @@ test("the same cards and options give the same two files, and no key", async () 
 test("the genesis has the cards in their order, the parameters of init, and n - f of the administrators", async () => {
   const genesis = await bed.assemble(cards);
   const dealt = await initCluster(
-    { protocol: "destiny", replicas: 3, directory: bed.fresh(), basePort: 7_000 },
+    { directory: bed.fresh(), basePort: 7_000 },
     () => undefined,
   );
   expect(genesis.parameters).toEqual(dealt.genesis.parameters);
-  expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "destiny"))).toEqual(
+  expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "dqpbft"))).toEqual(
     cards.map(cardOf).map(fingerprintOfCard),
   );
-  expect(genesis.administrators).toEqual({ keys: admins, threshold: 2 });
+  expect(genesis.administrators).toEqual({ keys: admins, threshold: 3 });
+  for (const each of [genesis, dealt.genesis]) {
+    expect(each).toMatchObject({ protocol: "dqpbft", admission: { type: "list" }, history: { readers: "auditors" } });
+    expect(each.replicas).toHaveLength(4);
+  }
   expect(warningsOf(genesis)).toEqual([]);
 });
 
@@ -63,10 +67,18 @@ test("a genesis from cards has the names of the list of clients", async () => {
   expect(genesis.admission.names).toEqual({ [client]: "acme" });
 });
 
-test("a mixture of external and embedded signers is warned of", async () => {
-  const genesis = await bed.assemble([a, b, await bed.founder({ signer: drawSignerCard() })]);
-  expect(genesis.replicas.map(({ signer }) => signer.external)).toEqual([undefined, undefined, true]);
-  expect(warningsOf(genesis)).toEqual([expect.stringContaining("Only some signers are external")]);
+test.each(["destiny", "dqhybster", "single-hybster"])("%s is founded only with external signers", async (protocol) => {
+  await expect(bed.founder({ protocol })).rejects.toThrow(/embedded signer of this machine.* --signer/);
+  const external = await bed.founders(3, (i) => ({ protocol, signer: drawSignerCard(), administrator: admins[i] }));
+  expect((await bed.assemble(external)).protocol).toBe(protocol);
+  await expect(bed.assemble(external.with(2, bed.resigned(c, { protocol })))).rejects.toThrow("embedded signer of replica 2");
+});
+
+test("founders say who may call", async () => {
+  await expect(bed.assemble(cards, { admission: undefined })).rejects.toThrow(/no key could call.* --anyone/);
+  expect((await bed.assemble(cards, { admission: "anyone" })).admission).toEqual({ type: "anyone" });
+  const { admission } = await bed.assemble(cards, { admission: undefined, issuers: { acme: bed.newId() } });
+  expect(admission.type).toBe("list");
 });
 
 function edited(): string {
@@ -96,14 +108,14 @@ test.each<[string, () => string[] | Promise<string[]>, RegExp]>([
     async () => [a, ...(await bed.founders(2, () => ({ signer })))],
     /name the same signer/,
   ],
-  ["another's address", () => [a, b, bed.resigned(c, { mesh: cardOf(a).mesh })], /share the address/],
+  ["another's address", () => [a, b, d, bed.resigned(c, { mesh: cardOf(a).mesh })], /share the address/],
   ["a false signature", () => [a, b, edited()], /was changed after/],
   ["a false proof for commits", () => withFalseProof("commitKey"), /false proof of possession/],
   ["a false proof for replies", () => withFalseProof("replyKey"), /false proof of possession/],
   [
     "two protocols",
-    () => [a, b, bed.resigned(c, { protocol: "dqpbft" })],
-    /--protocol destiny, and .* --protocol dqpbft/,
+    () => [a, b, bed.resigned(c, { protocol: "destiny" })],
+    /--protocol dqpbft, and .* --protocol destiny/,
   ],
   ["two schemes", () => [a, b, multisig[0]], /--certificates list, and .* --certificates multisig/],
   [
@@ -117,7 +129,7 @@ test.each<[string, () => string[] | Promise<string[]>, RegExp]>([
     async () => [a, b, await ofRunningCluster()],
     /made for a cluster that exists/,
   ],
-  ["too few replicas", () => [a, b], /2 replicas cannot run destiny/],
+  ["too few replicas", () => [a, b, c], /dqpbft needs 4 replicas/],
   [
     "a replica's key as administrator",
     () => [a, b, bed.resigned(c, { administrator: cardOf(a).hostKey })],
@@ -125,7 +137,7 @@ test.each<[string, () => string[] | Promise<string[]>, RegExp]>([
   ],
   [
     "external signers without administrators",
-    () => bed.founders(3, () => ({ signer: drawSignerCard() })),
+    () => bed.founders(4, () => ({ signer: drawSignerCard() })),
     /no card names one/,
   ],
   [
@@ -140,7 +152,7 @@ test.each<[string, () => string[] | Promise<string[]>, RegExp]>([
 });
 
 test("a threshold above the administrators, and a rule for client.key, are refused", async () => {
-  await expect(bed.assemble(cards, { threshold: 4 })).rejects.toThrow("the cards name 3 administrators");
+  await expect(bed.assemble(cards, { threshold: 5 })).rejects.toThrow("the cards name 4 administrators");
   const access = [{ clients: ["client.key"], read: [""], write: [] }];
   await expect(bed.assemble(cards, { access })).rejects.toThrow("makes no key");
 });

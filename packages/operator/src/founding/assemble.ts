@@ -24,6 +24,7 @@ import { type ExportChoice, verifyState } from "./first-state.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";
 import { withOrganisations } from "./organisations.ts";
 import { recordsOfFounders } from "./owners.ts";
+import { checkFoundersSigners } from "./trusted-signers.ts";
 
 /**
  * The specification of a cluster that is founded from cards. If it lists the admitted clients, the gateways'
@@ -139,7 +140,17 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     ),
   );
   const organisations = recordsOfFounders(genesis, founders);
-  return parseGenesis(JSON.parse(JSON.stringify({ ...genesis, access, auditorServers, organisations })));
+  const whole = parseGenesis(JSON.parse(JSON.stringify({ ...genesis, access, auditorServers, organisations })));
+  checkFoundersSigners(whole);
+  checkHasCallers(plan);
+  return whole;
+}
+
+function checkHasCallers({ admission, issuers = {} }: AssemblyPlan): void {
+  if (admission !== undefined || Object.keys(issuers).length > 0) return;
+  throw new ConfigurationError(
+    "no key could call this cluster: list the ids of its clients with --clients FILE, make the cards with --organisation, or admit every key with --anyone",
+  );
 }
 
 function emptySchemes({ scheme, seat, protocol }: Founder, faults: FaultModel): Genesis["schemes"] {

@@ -1,5 +1,5 @@
 import { join, resolve } from "node:path";
-import { DEFAULT_PROTOCOL } from "@destiny/core/catalogue";
+import { DEFAULT_PROTOCOL, trustsSigners } from "@destiny/core/catalogue";
 import { CARD_FILE } from "@destiny/node/configuration/member-card";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { protocolOf } from "@destiny/node/genesis/check-genesis";
@@ -7,6 +7,7 @@ import { type DrawnKeys, type MachinePlace, writeSettings } from "../init/create
 import { drawCard, type MachineOwner } from "../init/draw-keys.ts";
 import { writeNewFolder } from "../init/new-folder.ts";
 import type { FoundingScheme } from "./founding-cards.ts";
+import { embeddedSignerError } from "./trusted-signers.ts";
 
 /** The specification of one machine of a cluster that is yet to be founded. */
 export interface FounderPlan extends MachinePlace, MachineOwner {
@@ -23,6 +24,7 @@ export interface FounderPlan extends MachinePlace, MachineOwner {
 export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
   const { signer, administrator, organisation, certificates: kind = signer?.scheme ?? "list" } = plan;
   const protocol = protocolOf(plan.protocol ?? DEFAULT_PROTOCOL);
+  if (signer === undefined && trustsSigners(protocol)) throw embeddedSignerError(protocol.name, "this machine");
   const directory = resolve(plan.directory);
   const card = await writeNewFolder(directory, FILES.settings, async (draft) =>
     drawCard(draft, {

@@ -29,7 +29,8 @@ async function draw(name: string, administrator?: string) {
 const a = await draw("Acme");
 const b = await draw(" Müller  & Co.");
 const c = await draw("Cedar", bed.newId());
-const cards = [a.cardPath, b.cardPath, c.cardPath];
+const d = await draw("Dune");
+const cards = [a, b, c, d].map(({ cardPath }) => cardPath);
 
 test("the cards give a genesis its named clients, administrators and auditors, and close its history", async () => {
   const genesis = await bed.assemble(cards);
@@ -42,13 +43,13 @@ test("the cards give a genesis its named clients, administrators and auditors, a
   expect(existsSync(join(c.keys, "admin.key"))).toBe(false);
   expect(genesis.history).toEqual({
     readers: "auditors",
-    auditors: [a, b, c].map(({ directory }) => readClientId(join(directory, "auditor.key"))).sort(),
+    auditors: [a, b, c, d].map(({ directory }) => readClientId(join(directory, "auditor.key"))).sort(),
   });
-  expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "destiny"))).toContain(
+  expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "dqpbft"))).toContain(
     fingerprintOfCard(cardOf(a.directory)),
   );
   await reviewGenesis(genesis, { cards });
-  expect(genesis.auditorServers).toEqual({ [a.auditor]: 0, [b.auditor]: 1, [c.auditor]: 2 });
+  expect(genesis.auditorServers).toEqual({ [a.auditor]: 0, [b.auditor]: 1, [c.auditor]: 2, [d.auditor]: 3 });
   const auditorServers = { ...genesis.auditorServers, [a.auditor]: 1 };
   await expect(reviewGenesis({ ...genesis, auditorServers }, { cards })).rejects.toThrow("(auditor)");
   expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([]);
@@ -103,7 +104,7 @@ test("a card's issuer speaks for that card's name, and the review notices any ot
   const id = bed.newId();
   const genesis = await bed.assemble(cards, { issuers: { Delta: id } });
   const { organisation, key } = readIssuerFile(join(b.keys, "issuer.key"));
-  const issuers = { Acme: a.issuer, [organisation]: publicKeyOf(key), Cedar: c.issuer, Delta: id };
+  const issuers = { Acme: a.issuer, [organisation]: publicKeyOf(key), Cedar: c.issuer, Dune: d.issuer, Delta: id };
   expect(genesis.admission.issuers).toEqual(issuers);
   expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([
     expect.stringContaining(`${id} can admit any key as "Delta"`),

@@ -68,7 +68,7 @@ test("one change admits a card, and approvers see its fingerprint, the faults an
   const { next, text } = change([{ type: "admit", organisation: e }]);
   expect(partsOf(next, "e")).toEqual({ ...e.keys, replicas: [4], sealingKeys: [e.sealingKey] });
   expect(text).toContain(fingerprintOfOrganisation(e));
-  expect(text).toContain("2 of 5 replicas may fail or lie afterwards, and 1 of 4 now");
+  expect(text).toContain("1 of 5 replicas may fail or lie afterwards, and 1 of 4 now");
   expect(text).toContain("4 of 5 administrators must approve a change afterwards, and 3 of 4 now");
   for (const kind of Object.keys(e.keys)) {
     const organisation = { ...e, keys: { ...e.keys, [kind]: [bed.newId()] } };

@@ -1,5 +1,5 @@
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
-import type { Genesis, GenesisReplica } from "@destiny/node/genesis/genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
 import { isLoopback } from "@destiny/system/network/loopback";
 import { nameReplicas } from "../changes/change-error.ts";
 
@@ -10,18 +10,10 @@ import { nameReplicas } from "../changes/change-error.ts";
 export function warningsOf(genesis: Genesis): string[] {
   const { replicas, administrators } = genesis;
   const { f } = faultsOfGenesis(genesis);
-  const someButNotAll = (has: (replica: GenesisReplica) => boolean): string | undefined => {
-    const ids = replicas.filter(has).map(({ id }) => id);
-    return ids.length === 0 || ids.length === replicas.length ? undefined : nameReplicas(ids);
-  };
-  const embedded = someButNotAll(({ signer }) => !signer.external);
-  const local = someButNotAll(({ mesh }) => isLoopback(mesh.host));
+  const local = replicas.filter(({ mesh }) => isLoopback(mesh.host)).map(({ id }) => id);
   const warnings: string[] = [];
-  if (embedded !== undefined)
-    warnings.push(
-      `Only some signers are external, and not those of ${embedded}. A cluster is as safe as its weakest signer.`,
-    );
-  if (local !== undefined) warnings.push(`Other machines cannot reach the loopback address of ${local}.`);
+  if (local.length > 0 && local.length < replicas.length)
+    warnings.push(`Other machines cannot reach the loopback address of ${nameReplicas(local)}.`);
   if (administrators !== undefined && administrators.threshold <= f) {
     const { threshold } = administrators;
     warnings.push(

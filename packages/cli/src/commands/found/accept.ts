@@ -7,6 +7,7 @@ import type { OnProgress } from "@destiny/operator/export/export-reader";
 import { type Accepted, acceptGenesis } from "@destiny/operator/founding/accept";
 import { openFirstState, verifyState } from "@destiny/operator/founding/first-state";
 import { reviewGenesis } from "@destiny/operator/founding/review";
+import { checkFoundersSigners } from "@destiny/operator/founding/trusted-signers";
 import { checkPinnedProgram } from "@destiny/operator/init/pinned-program";
 import { describeProgram, describeRestoredProgram } from "@destiny/operator/local/describe-program";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
@@ -23,9 +24,9 @@ import { printJson, printLine } from "../../output/print.ts";
 
 const EXAMPLES = `
 Examples:
-  destiny accept genesis.json                                               checks and shows it, and changes nothing
-  destiny accept genesis.json --key admin.key --cards a.json b.json c.json  as an administrator; changes nothing
-  destiny accept genesis.json --config replica --cards a.json b.json c.json completes the replica's folder
+  destiny accept genesis.json                                        checks and shows it, and changes nothing
+  destiny accept genesis.json --key admin.key --cards *.card.json    as an administrator; changes nothing
+  destiny accept genesis.json --config replica --cards *.card.json   completes the replica's folder
   destiny accept genesis.json --config replica --from backup.destiny --cluster old/client.json
 
 A folder accepts only one genesis, and that cannot be undone, so check the genesis without --config first.
@@ -96,6 +97,7 @@ async function carryOut(genesis: Genesis, options: AcceptOptions, onProgress: On
   const from = exportChoiceOf(options, onProgress);
   if (config !== undefined) return acceptGenesis({ ...expected, genesis, directory: config, program, from });
   await reviewGenesis(genesis, expected);
+  checkFoundersSigners(genesis);
   if (from === undefined) return {};
   const opened = await openFirstState(genesis, from);
   await verifyState(opened);

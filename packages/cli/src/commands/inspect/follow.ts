@@ -1,10 +1,7 @@
-import { ReadRefusedError } from "@destiny/client/client-errors";
 import type { ClusterDescription } from "@destiny/client/cluster-description";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
-import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import { toHex } from "@destiny/core/wire/hex";
 import type { HostPort } from "@destiny/node/genesis/genesis";
-import { isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { readExportFile } from "@destiny/operator/export/export-file";
 import { type FollowProgress, followHistory } from "@destiny/operator/history/follow";
 import { describeService } from "@destiny/runtime/program/program";
@@ -13,24 +10,23 @@ import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command } from "commander";
 import {
   type ClientOptions,
-  descriptionPath,
   findCluster,
-  seedOf,
   withClusterOptions,
 } from "../../cluster/find-cluster.ts";
 import { parseListenAddress } from "../../gateway/listen-address.ts";
 import { deadlineOption, jsonOption } from "../../options/options.ts";
-import { Failure, UsageError } from "../../output/failure.ts";
+import { UsageError } from "../../output/failure.ts";
 import { interruption } from "../../output/interruption.ts";
 import { printJson, printLine } from "../../output/print.ts";
 import { Progress } from "../../output/progress.ts";
+import { asHistoryReader, readerKeyOption } from "../../reading/history-reader.ts";
 import { serveLag } from "../../reading/serve-lag.ts";
 
 const EXAMPLES = `
 Examples:
   destiny follow --dir cluster --out history             until Ctrl-C
-  destiny follow --connect client.json --out history --once
-  destiny follow --connect client.json --out history --from cluster.export
+  destiny follow --connect client.json --key auditor.key --out history --once
+  destiny follow --dir cluster --out history --from cluster.export
 
 Writes pages of the history that the replicas have certified, from the genesis on and through all epochs, and
 continues where the folder ends. Begin while the replicas still have the first slot: each keeps limits.auditBytesMax
@@ -54,10 +50,7 @@ export function followCommand(): Command {
     .description("write the cluster's certified history into a folder, continuously")
     .requiredOption("--out <folder>", "where the history is written; created if it does not exist");
   return withClusterOptions(command)
-    .option(
-      "--key <file>",
-      "key of an auditor, an administrator or a client (default: client.key beside client.json, or a new key)",
-    )
+    .addOption(readerKeyOption())
     .option("--from <export or slot>", "begin a new folder after the state of an export, or with a slot")
     .option("--metrics <host:port>", "serve the lag at /metrics", parseListenAddress)
     .option("--once", "stop at the slot that the cluster has executed now")
@@ -77,10 +70,10 @@ async function follow(options: FollowOptions): Promise<void> {
   const metrics =
     options.metrics && (await serveLag("follower", options.metrics, (line) => progress.line(line)));
   let lineAt = Number.NEGATIVE_INFINITY;
-  const done = await followHistory({
+  const done = await asHistoryReader(options, (seed) => followHistory({
     cluster,
     from,
-    seed: seedOf(options),
+    seed,
     dir: out,
     signal,
     metrics,
@@ -97,8 +90,7 @@ async function follow(options: FollowOptions): Promise<void> {
         `the replicas do not give the code of ${describeService(service)}: its audit needs --program`,
       ),
     onObstacle: (obstacle) => progress.line(obstacle === null ? "following again" : `waiting: ${obstacle}`),
-  })
-    .catch((error) => explainRefusal(error, options))
+  }))
     .finally(() => {
       progress.clear();
       metrics?.close();
@@ -131,28 +123,4 @@ function startOf({ slot }: FollowProgress, from: number | undefined): string {
 function describe(out: string, { slot, pages, bytes }: FollowProgress): string {
   const added = `${pages} new ${pages === 1 ? "page" : "pages"}, ${bytes.toLocaleString("en-US")} bytes`;
   return `${out} has the history up to slot ${slot} (${added})`;
-}
-
-/** Throws the error of a reader of the history, with advice if the replicas have refused the reader. */
-export async function explainRefusal(
-  error: unknown,
-  options: Pick<ClientOptions, "dir" | "connect">,
-): Promise<never> {
-  if (!(error instanceof ReadRefusedError)) throw error;
-  if (error.code === ReadRefusal.Forbidden) {
-    const { remoteEpoch } = await import("../../cluster/remote-epoch.ts");
-    const present = await remoteEpoch(descriptionPath(options)).catch(() => null);
-    if (present !== null && isHistoryClosed(present.genesis))
-      throw new Failure(
-        "this key may not read the history, which is closed: give --key the key of an auditor or an administrator. destiny history lists the auditors",
-      );
-    throw new Failure(
-      "this key may not read the history: give --key the key of a client that the cluster admits, and that may read " +
-        "every key if the store has access rules. Once an event has named its readers, the key must also be an administrator's. An auditor's key always reads: see destiny history",
-    );
-  }
-  if (error.code !== ReadRefusal.Unsupported) throw error;
-  throw new Failure(
-    "this cluster records no history, because it is too old: run destiny migrate --check on a replica's folder",
-  );
 }

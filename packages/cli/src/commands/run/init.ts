@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { describeSurvival, intruderAdviceOf } from "@destiny/node/genesis/survival";
+import { describeSurvival } from "@destiny/node/genesis/survival";
 import { initCluster } from "@destiny/operator/init/init-cluster";
 import { Command } from "commander";
 import { readAdministrators, thresholdOption } from "../../change/administrators.ts";
@@ -162,7 +162,6 @@ async function init(options: InitOptions, command: Command): Promise<void> {
       ? await initCluster(complete, note, interruption())
       : await (await import("../../export/init-from.ts")).initFrom(complete, { ...options, from });
   warnOfKeylessAccess(options);
-  if (hostTemplate !== undefined) warnOfIntruders(genesis);
   const survives = describeSurvival(genesis);
   const size = { replicas: genesis.replicas.length, protocol: genesis.protocol };
   if (json) return printJson({ directory, ...size, replicaDirectories, ...more, survives });
@@ -171,18 +170,6 @@ async function init(options: InitOptions, command: Command): Promise<void> {
     printLine(`\nReplicas start only with the program that has the digest ${genesis.programDigest}.`);
   const grants = describeGrants(genesis, options);
   if (grants !== "") printLine(`\n${grants}`);
-}
-
-/**
- * Warns if the cluster survives no intruder. Called for clusters on several machines, which are meant for
- * real use.
- */
-function warnOfIntruders(genesis: Genesis): void {
-  if (intruderAdviceOf(genesis) === null) return;
-  note(
-    "warning: an intruder on one machine of this cluster can read that replica's signer keys and break agreement. " +
-      "If a machine may be compromised, use --protocol dqpbft, or found the cluster from cards with external signers (destiny assemble --help).",
-  );
 }
 
 function printCluster(genesis: Genesis, directory: string, typed: string, hasHosts: boolean): void {
@@ -199,6 +186,5 @@ function printCluster(genesis: Genesis, directory: string, typed: string, hasHos
     printLine(`Run all on this machine:  destiny up --dir ${shellWord(typed)}`);
     printLine(`Run one:                  destiny start --config ${first}`);
   }
-  const lines = [describeSurvival(genesis), intruderAdviceOf(genesis), DEALER];
-  printLine(`\n${lines.filter((line) => line !== null).join("\n")}`);
+  printLine(`\n${describeSurvival(genesis)}\n${DEALER}`);
 }

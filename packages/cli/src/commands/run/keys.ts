@@ -61,7 +61,8 @@ backup of destiny install. Move the folder of --keys-dir off the machine: it has
 --organisation together with --origin implies --relay-only.
 
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
-same --protocol and --certificates. Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of dqsbft.`;
+same --protocol and --certificates. A protocol that trusts signers, such as destiny, needs --signer.
+Lists of signatures serve up to 32 replicas of destiny, 25 of dqpbft and 17 of dqsbft.`;
 
 const KEYS_FOLDER = "keys";
 

@@ -10,7 +10,7 @@ import { mirrorExport } from "@destiny/operator/mirror/mirror-export";
 import { targetOf } from "@destiny/operator/mirror/target";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, Option } from "commander";
-import { type ClientOptions, findCluster, seedOf, withClusterOptions } from "../../cluster/find-cluster.ts";
+import { type ClientOptions, findCluster, withClusterOptions } from "../../cluster/find-cluster.ts";
 import { parseListenAddress } from "../../gateway/listen-address.ts";
 import { withCodeOptions } from "../../options/code-options.ts";
 import { deadlineOption, jsonOption } from "../../options/options.ts";
@@ -22,7 +22,7 @@ import { printable } from "../../output/user-text.ts";
 import { BridgedCommand } from "../../reading/bridged-command.ts";
 import { serveLag } from "../../reading/serve-lag.ts";
 import { exportCluster } from "../back-up/export.ts";
-import { explainRefusal } from "../inspect/follow.ts";
+import { asHistoryReader, readerKeyOption } from "../../reading/history-reader.ts";
 
 const EXAMPLES = `
 Examples:
@@ -71,7 +71,7 @@ export function mirrorCommand(): Command {
         .default("mirror.db"),
     );
   withCodeOptions(withClusterOptions(command))
-    .option("--key <file>", "key of an auditor or an administrator (default: client.key beside client.json)")
+    .addOption(readerKeyOption())
     .option(
       "--state <folder>",
       "the mirror's own copy of the state (default: FILE-state, or mirror-state for PostgreSQL)",
@@ -174,11 +174,10 @@ function fromExport(file: string, flags: Flags, options: CommonOptions): Promise
 async function fromCluster(flags: Flags, options: CommonOptions): Promise<number> {
   const { once, deadline, from, state: dir = `${options.target.file ?? "mirror"}-state` } = flags;
   const cluster = findCluster(flags);
-  const seed = seedOf(flags);
   await options.sealingKeys?.compareWith(cluster);
   if (!once) surviveHangups(options.log);
   const metrics = flags.metrics && (await serveLag("mirror", flags.metrics, options.log));
-  return mirrorCluster({
+  return asHistoryReader(flags, (seed) => mirrorCluster({
     ...options,
     cluster,
     seed,
@@ -192,7 +191,6 @@ async function fromCluster(flags: Flags, options: CommonOptions): Promise<number
         if (!(error instanceof IncompleteExportError)) throw error;
         return error.facts;
       }),
-  })
-    .catch((error) => explainRefusal(error, flags))
+  }))
     .finally(() => metrics?.close());
 }

@@ -31,7 +31,7 @@ export class Refusals {
     if (code === RefusalCode.BadSignature) return sender.dispute(submission);
     if (this.#neverExecutes(submission, code)) return submissions.skip(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
-    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing) });
+    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing, options.admissionAdvice) });
   }
 
   /**

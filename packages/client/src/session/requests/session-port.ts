@@ -46,6 +46,8 @@ export interface SessionPort {
 
 /** Options of a session. Times are in microseconds. */
 export interface SessionOptions {
+  /** The end of the error for a key that the cluster does not admit. */
+  readonly admissionAdvice?: string | undefined;
   /** The epoch to which the session's replica ids refer; 0 by default. */
   readonly epoch?: number;
   readonly faults: FaultModel;

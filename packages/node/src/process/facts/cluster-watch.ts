@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Client } from "@destiny/client/calls/client";
-import { RefusedError } from "@destiny/client/client-errors";
+import { NotAdmittedError, RefusedError } from "@destiny/client/client-errors";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import type { ServiceFacts } from "@destiny/gateway/backend/service-facts";
 import { HttpError } from "@destiny/gateway/http/http-error";
@@ -51,6 +51,7 @@ export class ClusterWatch {
   readonly service = (): ServiceFacts => {
     if (this.#facts !== undefined) return this.#facts;
     // The refused request was the gateway's own question. The caller's request was not sent.
+    if (this.#trouble instanceof NotAdmittedError) throw new NotAdmittedError(this.#trouble.advice, this.#trouble.replicas);
     if (this.#trouble instanceof RefusedError)
       throw new RefusedError(this.#trouble.code, this.#trouble.replicas);
     const message = `The gateway waits for the cluster, and has executed nothing: ${this.#trouble?.message ?? "no answer yet"}.`;
