@@ -2,7 +2,8 @@
 import { connect, DestinyError } from "destiny";
 import { ledger } from "./service.ts";
 
-const [, , cluster = "cluster", key = "issuer.key", aliceKey = "alice.key", bobKey = "bob.key"] = process.argv;
+const [, , cluster = "cluster", key = "issuer.key", aliceKey = "alice.key", bobKey = "bob.key"] =
+  process.argv;
 const issuer = await connect(cluster, { key });
 const alice = await connect(cluster, { key: aliceKey });
 const bob = await connect(cluster, { key: bobKey });

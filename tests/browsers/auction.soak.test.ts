@@ -65,7 +65,7 @@ test.concurrent("the auction's story holds under destiny", async () => {
 });
 
 test.concurrent("the story holds under dqpbft, and two members then trade a lot on the page", async () => {
-  const run = runAuction("--protocol", "dqpbft", "--stay", "--seconds", "8");
+  const run = runAuction("--stay", "--seconds", "8");
   await until("the story ends", () => run.hasEnded || run.printed.includes("Ctrl-C"), 500_000);
   expectStory(run.printed, "dqpbft");
   const [, site = "", folder = ""] = /The page: (.*)\nThe keys: (.*)/.exec(run.printed) ?? [];

@@ -65,7 +65,7 @@ describe("from a second terminal, beside destiny up", { timeout: 300_000 }, () =
     (await fetch(`${/http:\S+(?=\/#key)/.exec(up.stdout)?.[0]}/live`)).json() as never;
 
   beforeAll(async () => {
-    up = await begin("up --replicas 3 --dir cluster", /#key/);
+    up = await begin("up --protocol destiny --replicas 3 --dir cluster", /#key/);
     await run("put greeting hello --dir cluster");
     mkdirSync("ada");
     copyFileSync("cluster/client.json", "ada/client.json");

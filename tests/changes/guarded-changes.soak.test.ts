@@ -161,6 +161,6 @@ test("the keys of a former member get no state, and its gateway is not admitted"
 
   const seed = fromHex(retired.secrets.gatewaySeed);
   await expect(cluster.client({ seed }).then((client) => client.submit(Uint8Array.of(0)))).rejects.toThrow(
-    "its key is not in the genesis",
+    "does not admit this key",
   );
 });

@@ -18,7 +18,7 @@ test("a call with an idempotency key executes once across a restart and a new ve
   project.write("next-shop.ts", NEXT);
   project.write("sell.js", CLIENT);
   const sell = (args: string) => project.run(`node --import destiny/typescript sell.js ${args}`);
-  await project.type("destiny up --replicas 3 --dir cluster --program shop-v1.ts");
+  await project.type("destiny up --dir cluster --program shop-v1.ts");
   expect(await sell("./shop-v1.ts a")).toBe("3\n");
   await project.type("destiny up --dir cluster --program next-shop.ts");
   await project.type("destiny upgrade --dir cluster --program next-shop.ts");

@@ -164,22 +164,24 @@ test("a replica with an external signer votes, ends with that signer, and votes 
   onTestFinished(() => bed.close());
   const names = ["r0", "r1", "r2"];
   const [admin] = /[0-9a-f]{64}/.exec(await bed.destiny("key new admin.key")) ?? [];
-  await bed.newSigner("s0");
+  for (const i of names.keys()) await bed.newSigner(`s${i}`);
   await Promise.all(
-    names.map((name) => {
-      const signer = name === "r0" ? " --signer s0/signer-card.json" : "";
+    names.map((name, i) => {
       const place = `--dir ${name} --host ${LOOPBACK} --base-port ${bed.ports()}`;
-      return bed.destiny(`keys ${place} --founding --admin ${admin}${signer}`);
+      return bed.destiny(
+        `keys ${place} --founding --protocol destiny --admin ${admin} --signer s${i}/signer-card.json`,
+      );
     }),
   );
-  await bed.destiny("assemble r0/member.json r1/member.json r2/member.json --dir cluster");
+  await bed.destiny("assemble r0/member.json r1/member.json r2/member.json --dir cluster --anyone");
   await Promise.all(names.map((name) => bed.destiny(`accept cluster/genesis.json --config ${name}`)));
-  await bed.destiny("signer bind --dir s0 --genesis cluster/genesis.json");
+  for (const signer of ["s0", "s1"])
+    await bed.destiny(`signer bind --dir ${signer} --genesis cluster/genesis.json`);
 
-  // Replica 2 never runs, so every decision needs the external signer.
+  // Replica 2 never runs, so every decision needs the signer of replica 0.
   bed.startReplica("r0");
   bed.startReplica("r1");
-  await bed.startSigner("s0");
+  await Promise.all([bed.startSigner("s0"), bed.startSigner("s1")]);
   await until("replica 0 runs", async () => (await bed.status("r0")).externalSigner === true);
   const db = await connect(bed.path("cluster/client.json"), { timeoutMillis: HANG_MILLIS });
   onTestFinished(() => db.close());

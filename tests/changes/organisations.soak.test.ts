@@ -48,7 +48,7 @@ async function userOf(i: number): Promise<Connection> {
 
 async function found(): Promise<Command[]> {
   const all = [0, 1, 2, 3];
-  for (const i of all) await draw(i, "--founding --protocol dqpbft");
+  for (const i of all) await draw(i, "--founding");
   await done(`assemble ${all.map((i) => `@keys${i}/org${i}.card.json`).join(" ")} --dir @cluster`);
   for (const i of all) await done(`accept @cluster/genesis.json --config @replica${i}`);
   return all.map((i) => start(`start --config @replica${i}`));

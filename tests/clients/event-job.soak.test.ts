@@ -21,7 +21,11 @@ const ledger = defineService({
 test("two copies of the job pay each bonus once, although one is killed between a call and its cursor", async () => {
   const { folder } = new ManualProject();
   const pathOf = (name: string): string => join(folder, name);
-  const cluster = await startCluster({ program: pathOf("ledger.ts"), with: { [testId("alice")]: 1_000 } });
+  const cluster = await startCluster({
+    program: pathOf("ledger.ts"),
+    with: { [testId("alice")]: 1_000 },
+    clients: ["alice", "bob"],
+  });
   onTestFinished(() => cluster.stop());
   symlinkSync(cluster.directory, pathOf("cluster"));
   symlinkSync(cluster.keyFile("bob"), pathOf("bob.key"));

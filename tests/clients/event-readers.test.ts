@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readEventPage } from "@destiny/client/events/read-log";
@@ -9,7 +9,7 @@ import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { encodeRequest } from "@destiny/node/host/history/questions";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
-import { type Connection, defineService } from "destiny";
+import { type Connection, connect, defineService } from "destiny";
 import { startCluster, type TestCluster, testId } from "destiny/testing";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { startGateway, untilReady } from "../support/clusters/gateway-process.ts";
@@ -37,7 +37,11 @@ let cluster: TestCluster;
 beforeAll(async () => {
   const program = join(folder, "service.mjs");
   writeFileSync(program, SOURCE);
-  cluster = await startCluster({ program, names: { bank: ["old"] } });
+  cluster = await startCluster({
+    program,
+    names: { bank: ["old"] },
+    clients: ["alice", "old", "other", "new"],
+  });
   const { send } = post(cluster.db);
   await send({ type: "first" });
   await send({ type: "alice", readers: [testId("alice")] });
@@ -112,7 +116,7 @@ test("a request that names no audience gets public events, and one for another k
   await expect(readEventPage(reader, { ...request, audience }, {})).rejects.toMatchObject(FORBIDDEN);
 });
 
-test("after an event with readers, only an administrator gets the history, and nobody a proof of an entry", async () => {
+test("only an administrator gets the history, and nobody a proof of an entry", async () => {
   const history = (keyFile: string) =>
     readerWith(keyFile).read(ReadTopic.History, encodeRequest({ slot: 1, offset: 0 }), {
       accepts: () => true,
@@ -120,7 +124,33 @@ test("after an event with readers, only an administrator gets the history, and n
   expect((await history(join(cluster.directory, "admin.key"))).answer.length).toBeGreaterThan(0);
   await expect(history(cluster.keyFile("other"))).rejects.toMatchObject(FORBIDDEN);
   const proof = await fetch(`${cluster.gateways[0]}/proof/a`);
-  expect([proof.status, await proof.text()]).toEqual([403, expect.stringContaining("readers")]);
+  expect([proof.status, await proof.text()]).toEqual([403, expect.stringContaining("history is closed")]);
+
+  const follow = ["follow", "--once", "--dir", cluster.directory, "--out", join(folder, "history")];
+  const { stderr } = await destiny(...follow, "--key", cluster.keyFile("other"));
+  expect(stderr).toContain(`history --add-auditor ${testId("other")} --dir ${cluster.directory}\n`);
+  expect(await destiny(...follow)).toMatchObject({ code: 0 });
+});
+
+test("a connection takes client.key, and another key is told the command that admits it", async () => {
+  await using own = await connect(cluster.directory);
+  expect(own.id).toBe(cluster.db.id);
+  const copy = join(folder, "client.json");
+  copyFileSync(join(cluster.directory, "client.json"), copy);
+  await expect(connect(copy)).rejects.toThrow(`can read no client.key beside ${copy}`);
+
+  const key = cluster.keyFile("late");
+  const admission = `destiny clients add ${testId("late")}`;
+  await expect(inBrowser("late")).rejects.toThrow(`${admission} --connect client.json`);
+  const { stderr } = await destiny("call", "send", "{}", "--dir", cluster.directory, "--key", key);
+  expect(stderr).toContain(`clients add ${testId("late")} --dir ${cluster.directory}\n`);
+  const { code, message } = await connect(cluster.directory, { key }).catch((error) => error);
+  expect([code, message]).toEqual(["NOT_ADMITTED", expect.stringContaining(admission)]);
+  expect(await destiny(...message.split("npx destiny ")[1].split(" "))).toMatchObject({ code: 0 });
+  await until("the key is admitted", async () => {
+    await using late = await connect(cluster.directory, { key });
+    return (await typesFor(late)) === "first last";
+  });
 });
 
 test("a name's new key resumes at the old key's cursor with the name's events, and the removed key is refused", async () => {

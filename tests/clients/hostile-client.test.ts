@@ -45,7 +45,7 @@ function refusals(client: RawClient): RefusalCode[] {
 
 test("a key that the genesis does not list is refused with that reason", async () => {
   const attempt = openClient({ cluster: cluster.local.description, connectMillis: 2_000 });
-  await expect(attempt).rejects.toThrow(/its key is not in the genesis/);
+  await expect(attempt).rejects.toThrow(/does not admit this key/);
   raw = await RawClient.open(cluster, 0);
   raw.sayHello(cluster, otherName, otherKey);
   await until("the refusal", () => refusals(raw!).includes(RefusalCode.NotAdmitted) && raw!.ended);

@@ -20,6 +20,7 @@ let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await startCluster({
     program: new URL("../support/services/scores-service.ts", import.meta.url),
+    anyone: true,
   });
 });
 afterAll(() => cluster?.stop());

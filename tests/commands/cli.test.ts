@@ -208,7 +208,7 @@ test.each([
   expect(stderr).toMatch(status === 0 ? /^$/ : /^destiny: Node .* lacks what is needed: install Node .*\n$/);
 });
 
-test("init says what the cluster survives, and warns if a cluster for several machines survives no intruder", async () => {
+test("init says in one line what the cluster survives", async () => {
   const init = (protocol: string): ReturnType<typeof destiny> =>
     destiny(
       "init",
@@ -222,10 +222,7 @@ test("init says what the cluster survives, and warns if a cluster for several ma
       "db{i}.test",
     );
   const [hybrid, byzantine] = await Promise.all([init("destiny"), init("dqpbft")]);
-  expect(hybrid).toMatchObject({
-    code: 0,
-    stderr: expect.stringMatching(/^warning: .*dqpbft.*from cards.*\n$/),
-  });
+  expect(hybrid).toMatchObject({ code: 0, stderr: "" });
   expect(hybrid.stdout).toMatch(/^A cluster of 4 .*but no intruder.*has seen the keys of all replicas/s);
   expect(byzantine).toMatchObject({ code: 0, stderr: "" });
   expect(byzantine.stdout).toContain("replica-0, to its machine.");

@@ -26,7 +26,7 @@ test("git takes only public files of what the commands write, and an emptied fol
     "destiny init --dir cluster; git init -q; cp -r cluster/replica-0 copied; destiny key new 'a [1]'",
   );
   await shell("mkdir machine signer; cp cluster/.gitignore machine; cp cluster/.gitignore signer");
-  await shell("destiny keys --founding --dir machine --host 127.0.0.1 --protocol dqpbft");
+  await shell("destiny keys --founding --dir machine --host 127.0.0.1");
   await shell("destiny signer new --dir signer --address 127.0.0.1");
   expect((await shell("git ls-files --others --exclude-standard")).trim().split("\n")).toEqual([
     ...[".gitignore", "cluster/client.json", "cluster/genesis.json", "copied/genesis.json"],

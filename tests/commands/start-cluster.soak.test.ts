@@ -165,6 +165,8 @@ test.each<[string, unknown]>([
   ["none of the protocols destiny", { protocol: "raft" }],
   ["replicas must be a whole number", { replicas: 2.5 }],
   ["clients must be a list", { clients: "alice" }],
+  ["only one of the options anyone and clients", { anyone: true, clients: [] }],
+  ["choose --protocol destiny", { replicas: 3 }],
   ["name its file as program", { with: {} }],
   ["data.at: an instance of a class", { program: NOTES_FILE, with: { at: new Date(0) } }],
 ])("the error of startCluster names a wrong option: %s", async (text, options) => {
@@ -175,7 +177,10 @@ test.each<[string, unknown]>([
 });
 
 test("a restarted replica of dqpbft votes, and stop reports a replica that has ended by itself", async () => {
-  await using cluster = await startCluster({ protocol: "dqpbft" });
+  await using cluster = await startCluster();
+  expect(() => cluster.keyFile("ann")).toThrow("first await client");
+  await (await cluster.client("ann")).put("a", "1");
+  expect(existsSync(cluster.keyFile("ann"))).toBe(true);
   expect(cluster.gateways).toHaveLength(4);
   await cluster.restart(3);
   const { pid } = (await (await fetch(`${cluster.gateways[2]}/status`)).json()) as { pid: number };

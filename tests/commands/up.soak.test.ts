@@ -127,12 +127,14 @@ test("up reports a replica that dies, goes on with the others, and deletes its t
 test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", async () => {
   const dir = join(folder, "cluster");
   const key = join(folder, "issuer.key");
+  const others = ["alice.key", "bob.key"].map((name) => join(folder, name));
+  for (const other of others) createClientKey(other);
   const founders = join(folder, "founders.json");
   writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
-  const service = ["--program", ledger("service.js"), "--with", founders];
+  const service = ["--program", ledger("service.js"), "--with", founders, "--clients", key, ...others];
   const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny", "--dir", dir, ...service);
   const run = promisify(execFile);
-  const { stdout } = await run(process.execPath, [ledger("client.js"), join(dir, "client.json"), key]);
+  const { stdout } = await run(process.execPath, [ledger("client.js"), dir, key, ...others]);
   expect(stdout).toContain("bob has 30");
   command.child.kill("SIGINT");
   await ctrlC(command);

@@ -33,7 +33,9 @@ test("an auditor that is no client reads a closed history and exports, until its
   onTestFinished(() => client.close());
   await client.put("bid", "secret");
 
-  expect(await attempt("follow", "--once", "--out", pathOf("refused"))).toMatchObject(CLOSED);
+  expect(
+    await attempt("follow", "--once", "--key", join(directory, "client.key"), "--out", pathOf("refused")),
+  ).toMatchObject(CLOSED);
   const { host, port } = genesis.replicas[0]?.http ?? {};
   const proof = await fetch(`http://${host}:${port}/proof/bid`);
   expect([proof.status, await proof.text()]).toEqual([403, expect.stringContaining("history is closed")]);
@@ -58,8 +60,8 @@ test("an auditor that is no client reads a closed history and exports, until its
 
   const auditor = await connect(directory, { key });
   onTestFinished(() => auditor.close());
-  await expect(auditor.put("bid", "other")).rejects.toThrow("may not submit");
-  await expect(auditor.get("bid")).rejects.toThrow("may not submit");
+  await expect(auditor.put("bid", "other")).rejects.toThrow("does not admit this key");
+  await expect(auditor.get("bid")).rejects.toThrow("does not admit this key");
   expect((await attempt("history", "--readers", "clients", "--key", key)).stderr).toContain("administrator");
 
   await run("history", "--add-auditor", id, "--on-server", "3");

@@ -71,12 +71,14 @@ const shows = (sql: string) => until(sql, () => select("live", `select 1 from ${
 
 test("a mirror follows versions and members, and begins from exports", { timeout: 600_000 }, async () => {
   writeFileSync(program, `${VERSIONS}export default v1;`);
-  const local = await started(dir, "--history", "auditors", "--auditor", createClientKey(key));
+  const local = await started(dir, "--auditor", createClientKey(key));
   copyFileSync(join(dir, "client.json"), pathOf("client.json"));
   const asAuditor = ["--connect", pathOf("client.json"), "--key", key];
   await run("call", "fill", "--dir", dir);
   await set("crate", "5");
-  expect((await destiny(...into("live"), "--dir", dir)).stderr).toContain("may not read the history");
+  expect((await destiny(...into("live"), "--dir", dir, "--key", join(dir, "client.key"))).stderr).toContain(
+    "may not read the history",
+  );
   expect((await destiny("mirror", "--to", pathOf("live"), ...asAuditor)).stderr).toContain("--allow-code");
   await run("versions", pathOf("live-state/followed"));
   await run(...into("paused"), ...asAuditor, "--once");

@@ -72,7 +72,7 @@ async function whileUp(path: string, options: string[], steps: () => Promise<voi
 function runReadmeExample(path: string): Promise<void> {
   for (const name of ["invoices.ts", "bank.ts"]) writeFileSync(join(path, name), shown("README.md", name));
   const bank = (): Promise<string> => run(path, process.execPath, ...TYPESCRIPT, "bank.ts");
-  return whileUp(path, ["--protocol", "dqpbft", "--program", "invoices.ts"], async () => {
+  return whileUp(path, ["--program", "invoices.ts"], async () => {
     expect(await bank()).toBe("financed\n");
     expect(await bank()).toBe("INV-17 is already financed\n");
   });
@@ -87,10 +87,9 @@ async function runProgram(path: string): Promise<void> {
   writeFileSync(join(path, "balances.json"), JSON.stringify({ [alice]: 100 }));
   const options = [
     "--watch",
-    "--replicas",
-    "3",
-    "--protocol",
-    "destiny",
+    "--clients",
+    "alice.key",
+    "bob.key",
     "--program",
     "ledger.ts",
     "--with",

@@ -82,7 +82,7 @@ async function expectOwnGateways({ genesis: { replicas } }: LocalCluster): Promi
 test(
   "dqpbft serves clients and gateways, changes its members, and is founded again from an export",
   async () => {
-    const first = await found("first", { n: 4, keys: ["--protocol", "dqpbft"] });
+    const first = await found("first", { n: 4, keys: [], assemble: ["--anyone"] });
     const dir = ["--dir", first.directory];
     await done("put", "greeting", "hello", ...dir, ...PATIENT);
     await expectWorking(first);
@@ -98,8 +98,8 @@ test(
     await first.stop();
 
     const from = ["--from", at("backup"), "--cluster", join(first.directory, "client.json")];
-    await done("init", "--dir", at("dealt"), "--protocol", "dqpbft", ...from);
-    const second = await found("second", { n: 3, keys: ["--certificates", "multisig"], both: from });
+    await done("init", "--dir", at("dealt"), ...from);
+    const second = await found("second", { n: 4, keys: ["--certificates", "multisig"], both: from });
     expect(second.genesis.schemes).toMatchObject({
       commits: { kind: "multisig" },
       replies: { kind: "multisig" },

@@ -101,7 +101,7 @@ test("only the owner spends, only whole positive amounts, and only listed client
   expect(await untyped(bob).transfer({ to: alice, amount: 30 })).toBe(0);
 
   const asStranger = async (): Promise<unknown> => {
-    await using stranger = await connect(at("cluster"));
+    await using stranger = await connect(at("cluster"), { key: new Uint8Array(32) });
     return await untyped(stranger).transfer({ to: alice, amount: 1 });
   };
   await expect(asStranger()).rejects.toMatchObject({ code: "NOT_ADMITTED" });
@@ -121,7 +121,7 @@ test("founders assemble the same genesis of an export, and are warned of changes
   writeFileSync(at("later.json"), JSON.stringify({ ...description, epoch: 1, slotsBefore: 99 }));
   const words = [
     "assemble",
-    ...(await bed.founders(3)),
+    ...(await bed.founders(4)),
     "--from",
     at("backup"),
     "--cluster",
@@ -138,11 +138,20 @@ test("founders assemble the same genesis of an export, and are warned of changes
 
 test("a founder whose program differs can neither accept the genesis nor start, except after --no-pin-program", async () => {
   const cards: string[] = [];
-  for (const name of ["founder", "second", "third"]) {
+  for (const name of ["founder", "second", "third", "fourth"]) {
     await destiny("keys", "--dir", at(name), "--host", "127.0.0.1", "--founding");
     cards.push(at(`${name}/member.json`));
   }
-  const terms = ["--dir", at("assembled"), "--program", at("ledger.ts"), "--with", at("balances.json")];
+  const terms = [
+    "--dir",
+    at("assembled"),
+    "--program",
+    at("ledger.ts"),
+    "--with",
+    at("balances.json"),
+    "--clients",
+    at("clients.txt"),
+  ];
   const assembled = await destiny("assemble", ...cards, ...terms);
   expect(assembled.stdout, assembled.stderr).toMatch(/program digest +[0-9a-f]{64}/);
   const folderWith = (program: string): string[] => ["--config", at("founder"), "--program", at(program)];

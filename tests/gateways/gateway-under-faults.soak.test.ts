@@ -86,7 +86,7 @@ export default defineService({ name: "s", version: 2, previous, initial: () => (
   expect(await destiny("clients", "remove", caller, "--dir", directory)).toMatchObject({ code: 0 });
   await until("the gateway is refused", async () => (await two())[0] === 403);
   await until("the gateway is not ready", async () =>
-    (await ask("GET /readyz"))[1].includes("may not submit"),
+    (await ask("GET /readyz"))[1].includes("does not admit this key"),
   );
 });
 

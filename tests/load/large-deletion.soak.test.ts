@@ -26,7 +26,8 @@ test("100,000 keys are deleted in one revision, and a put gets the next", { time
   onTestFinished(() => cluster.close());
   const key = cluster.path("org.key");
   const hosts = await freeAddress();
-  await Promise.all([cluster.run("init", "-n", "3", "--protocol", "destiny"), succeeds("key", "new", key)]);
+  await succeeds("key", "new", key);
+  await cluster.run("init", "-n", "3", "--protocol", "destiny", "--clients", key);
   await Promise.all([0, 1, 2].map((id) => cluster.start(`cluster/replica-${id}`)));
   const gateway = await startGateway("--dir", cluster.directory, "--key", key, "--etcd", hosts);
   onTestFinished(() => void gateway.command.child.kill("SIGKILL"));

@@ -196,7 +196,7 @@ test("an admitted organisation calls from Python under its own key", async () =>
     "--key",
     keyOf("dogwood"),
   );
-  expect(refused.stderr).toContain("may not submit");
+  expect(refused.stderr).toContain("does not admit this key");
   await cluster.run("clients", "add", ids.dogwood);
   gateway = await startGateway("--connect", `${cluster.directory}/client.json`, "--key", keyOf("dogwood"));
   await untilReady(gateway);

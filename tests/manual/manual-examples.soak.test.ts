@@ -45,6 +45,6 @@ test("all other pages print what they show with the key-value store", async () =
   pages.delete("docs/data.md");
   expect(pages).toContain("docs/key-value.md");
   const project = new ManualProject();
-  await project.type("destiny up --protocol dqpbft --dir cluster --http 8000");
+  await project.type("destiny up --dir cluster --http 8000");
   for (const page of pages) await project.follow(page);
 });

@@ -12,7 +12,7 @@ const VIEW = { width: 1200, height: 784 };
 const BEFORE_MILLIS = 16_000;
 const AFTER_MILLIS = 10_000;
 
-const command = new Command(["up", "--protocol", "dqpbft", "--replicas", "4", "--json"]);
+const command = new Command(["up", "--json"]);
 try {
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);

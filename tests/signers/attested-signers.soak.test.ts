@@ -33,10 +33,12 @@ async function found(
     const card = `${name}-signer-${i}/signer-card.json`;
     await site.run(`signer check ${card} ${evidenceIn(`${name}-signer-${i}`)}`);
     await site.run(
-      `keys --dir ${name}-${i} --host ${site.hostOf(i)} --founding --signer ${card} --admin ${admins[i]}`,
+      `keys --dir ${name}-${i} --host ${site.hostOf(i)} --founding --protocol destiny --signer ${card} --admin ${admins[i]}`,
     );
   }
-  await site.run(`assemble ${ALL.map((i) => `${name}-${i}/member.json`).join(" ")} --dir ${name}${from}`);
+  await site.run(
+    `assemble ${ALL.map((i) => `${name}-${i}/member.json`).join(" ")} --dir ${name}${from || " --anyone"}`,
+  );
   for (const i of ALL) {
     await site.run(`signer bind --dir ${name}-signer-${i} --genesis ${name}/genesis.json`);
     await site.run(`accept ${name}/genesis.json --config ${name}-${i}${from}`);

@@ -1,4 +1,4 @@
-// The life of one cluster, in order. It is founded with a signer on disk (r0), a signer in memory (r1) and an embedded signer (r2).
+// The life of one cluster, in order. It is founded with signers on disk (r0, r2) and a signer in memory (r1).
 import { cpSync, existsSync, renameSync, rmSync } from "node:fs";
 import type { Client } from "@destiny/client/calls/client";
 import { openClient } from "@destiny/client/calls/open-client";
@@ -128,14 +128,18 @@ test("a replica waits for its signer, stops meanwhile when told to, and serves o
   );
   bed.writeJson("t3.json", keys.card);
   const [admin] = /[0-9a-f]{64}/.exec(await bed.destiny("key new admin.key")) ?? [];
-  await bed.newSigner("s0");
-  for (const [i, signer] of [" --signer s0/signer-card.json", " --signer t3.json", ""].entries())
+  for (const signer of ["s0", "first2"]) await bed.newSigner(signer);
+  for (const [i, signer] of ["s0/signer-card.json", "t3.json", "first2/signer-card.json"].entries())
     await bed.destiny(
-      `keys --dir r${i} --host ${LOOPBACK} --base-port ${bed.ports()} --founding --admin ${admin}${signer}`,
+      `keys --dir r${i} --host ${LOOPBACK} --base-port ${bed.ports()} --founding --protocol destiny --admin ${admin} --signer ${signer}`,
     );
-  await bed.destiny("assemble r0/member.json r1/member.json r2/member.json --dir cluster");
+  await bed.destiny(
+    "assemble r0/member.json r1/member.json r2/member.json --dir cluster --anyone --history clients",
+  );
   for (const name of ["r0", "r1", "r2"]) await bed.destiny(`accept cluster/genesis.json --config ${name}`);
-  await bed.destiny("signer bind --dir s0 --genesis cluster/genesis.json");
+  for (const signer of ["s0", "first2"])
+    await bed.destiny(`signer bind --dir ${signer} --genesis cluster/genesis.json`);
+  await bed.startSigner("first2");
 
   bed.startReplica("r0");
   await bed.says("r0", "refuses connections: run destiny signer start");
@@ -150,11 +154,7 @@ test("a replica waits for its signer, stops meanwhile when told to, and serves o
   });
   await write();
   expect(await bed.status("r0")).toMatchObject({ trust: "T2", externalSigner: true, awaitedApproval: null });
-  expect(["r0", "r1", "r2"].map((name) => existsSync(bed.path(`${name}/signer`)))).toEqual([
-    false,
-    false,
-    true,
-  ]);
+  expect(["r0", "r1", "r2"].filter((name) => existsSync(bed.path(`${name}/signer`)))).toEqual([]);
 });
 
 test("a replica ends with status 1 when its signer is killed or silent, and votes again after a restart", async () => {

@@ -26,10 +26,10 @@ mkdir debian/srv/ann
   npm install --omit=dev --no-audit --no-fund
   for i in 3 2 1 0; do
     rm -rf keys
-    npx destiny keys --founding --protocol dqpbft --organisation "org$i" --host "db$i.test" --dir "../org$i" --relay-only --base-port "71${i}0"
+    npx destiny keys --founding --organisation "org$i" --host "db$i.test" --dir "../org$i" --base-port "71${i}0"
     cp keys/*.card.json .
   done
-  npx destiny assemble org{0,1,2,3}.card.json --program service/tenders.ts --history auditors --dir cluster
+  npx destiny assemble org{0,1,2,3}.card.json --program service/tenders.ts --dir cluster
   for i in 1 2 3; do npx destiny accept cluster/genesis.json --config "../org$i" --program service/tenders.ts >/dev/null; done
   cp cluster/client.json keys/
   npx destiny key new ann.key >ann.id

@@ -39,7 +39,7 @@ function writeService(condition: string): void {
 
 function upArguments(...more: string[]): string[] {
   const place = ["--dir", join(folder, "cluster"), "--program", join(folder, "sum.mjs")];
-  return ["up", "--replicas", "3", "--protocol", "destiny", "--json", ...place, ...more];
+  return ["up", "--replicas", "3", "--protocol", "destiny", "--anyone", "--json", ...place, ...more];
 }
 
 async function up(...more: string[]): Promise<Command> {

@@ -52,7 +52,11 @@ export async function connectClient(
   state: State,
   options: { readonly coordinator?: number } = {},
 ): Promise<ApplicationClient> {
-  const db = await connect(join(folder, "cluster/client.json"), { ...PATIENCE, ...options });
+  const db = await connect(join(folder, "cluster/client.json"), {
+    key: randomBytes(32),
+    ...PATIENCE,
+    ...options,
+  });
   return { ...APPLICATIONS[state.application].use(db, state), close: () => db.close() };
 }
 

@@ -20,7 +20,10 @@ export async function startCluster(
   directory: string,
   plan: Partial<ClusterPlan> = {},
 ): Promise<LocalCluster> {
-  const made = await initCluster({ protocol: "destiny", replicas: 3, directory, ...plan }, () => undefined);
+  const made = await initCluster(
+    { protocol: "destiny", replicas: 3, admission: "anyone", directory, ...plan },
+    () => undefined,
+  );
   const cluster = new LocalCluster(made.directory, { service: PROGRAM });
   await cluster.start();
   return cluster;

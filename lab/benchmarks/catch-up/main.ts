@@ -59,7 +59,12 @@ function count(text: string): number {
 async function run({ keys, threads, rounds, statusMillis }: Options): Promise<void> {
   const temporary = new TemporaryCluster();
   const parameters = { statusPeriod: 1_000 * statusMillis };
-  const cluster = await temporary.found({ replicas: REPLICAS, parameters });
+  const cluster = await temporary.found({
+    protocol: "destiny",
+    admission: "anyone",
+    replicas: REPLICAS,
+    parameters,
+  });
   const results = threads.map((): number[][] => []);
   const sources = new StopList();
   try {

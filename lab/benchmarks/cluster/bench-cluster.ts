@@ -12,7 +12,10 @@ import type { StatusReport } from "@destiny/node/observability/status-report";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { familyOf } from "./processes.ts";
 
-/** Which cluster to start. All other settings are the defaults of the command line. */
+/**
+ * Which cluster to start. Unless `initOptions` lists its clients it admits anyone, because each client of a load
+ * has its own key. All other settings are the defaults of the command line.
+ */
 export interface ClusterPlan {
   readonly protocol: string;
   readonly replicas: number;
@@ -157,11 +160,15 @@ export class BenchCluster {
     const { protocol, replicas, hasExternalSigners, share, program, initOptions = [] } = plan;
     const limits = share === undefined ? "" : ` --share ${share}`;
     const service = program === undefined ? [] : ["--program", program];
-    if (hasExternalSigners) await this.#foundWithSigners(protocol);
+    // A checkout without this option admits anyone by itself.
+    const opens = !initOptions.includes("--clients") && (await this.#run("init --help")).includes("--anyone");
+    const admission = opens ? ["--anyone"] : [];
+    if (hasExternalSigners) await this.#foundWithSigners(protocol, admission);
     else
       await this.#run(
         `init --protocol ${protocol} --replicas ${replicas} --dir cluster${limits}`,
         ...service,
+        ...admission,
         ...initOptions,
       );
     this.#replicaFolders = this.#ids.map((id) => `${hasExternalSigners ? "" : "cluster/"}replica-${id}`);
@@ -192,7 +199,7 @@ export class BenchCluster {
   }
 
   /** Founds the cluster from cards as docs/signers.md describes, and starts the signers. */
-  async #foundWithSigners(protocol: string): Promise<void> {
+  async #foundWithSigners(protocol: string, admission: readonly string[]): Promise<void> {
     const [first] = await planAddresses({ hosts: this.#ids.flatMap(() => [HOST, HOST]), http: "off" });
     const admin = (await this.#run("key new admin.key")).trim();
     for (const id of this.#ids) {
@@ -201,7 +208,10 @@ export class BenchCluster {
       const keys = `keys --founding --dir replica-${id} --protocol ${protocol} --admin ${admin}`;
       await this.#run(`${keys} --host ${HOST} --base-port ${port} --signer signer-${id}/signer-card.json`);
     }
-    await this.#run(`assemble ${this.#ids.map((id) => `replica-${id}/member.json`).join(" ")} --dir cluster`);
+    await this.#run(
+      `assemble ${this.#ids.map((id) => `replica-${id}/member.json`).join(" ")} --dir cluster`,
+      ...admission,
+    );
     for (const id of this.#ids) {
       await this.#run(`signer bind --dir signer-${id} --genesis cluster/genesis.json`);
       await this.#serve(`signer start --dir signer-${id}`);

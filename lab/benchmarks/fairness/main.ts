@@ -80,7 +80,11 @@ async function measure(cluster: BenchCluster, load: Load, options: Options) {
     Array.from({ length: sessions }, (_, at) => openClient({ ...shared, coordinator: at % replicas })),
   );
   const open = (coordinator: number) =>
-    connect(join(cluster.folder, "cluster"), { coordinator, timeoutMillis: TIMEOUT_MILLIS });
+    connect(join(cluster.folder, "cluster"), {
+      key: randomBytes(32),
+      coordinator,
+      timeoutMillis: TIMEOUT_MILLIS,
+    });
   const others = await Promise.all(Array.from({ length: replicas }, (_, at) => open(at)));
   const submit = (client: Client, operations: Load["request"]) =>
     client.submit(operations, { deadlineMillis: TIMEOUT_MILLIS });

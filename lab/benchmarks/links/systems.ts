@@ -1,4 +1,5 @@
 // The measured clusters. Their files are in the working directory.
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fetchStatuses } from "@destiny/cli/cluster/statuses";
@@ -50,7 +51,7 @@ async function startProtocol(protocol: string, hosts: Hosts): Promise<System> {
   const n = hosts.addresses.length;
   await outputOf(
     destiny(
-      `init --protocol ${protocol} --replicas ${n} --dir cluster --host-template ${ADDRESS_TEMPLATE} --base-port 7000`,
+      `init --protocol ${protocol} --replicas ${n} --dir cluster --host-template ${ADDRESS_TEMPLATE} --base-port 7000 --anyone`,
     ),
   );
   for (const id of hosts.addresses.keys()) hosts.start(id, destiny(`start --config cluster/replica-${id}`));
@@ -60,7 +61,7 @@ async function startProtocol(protocol: string, hosts: Hosts): Promise<System> {
   );
   return {
     async connect() {
-      const connection = await connect("cluster/client.json");
+      const connection = await connect("cluster/client.json", { key: randomBytes(32) });
       return (key, value) => connection.put(key, value);
     },
     async etcdEndpoint() {

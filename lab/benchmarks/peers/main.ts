@@ -19,7 +19,7 @@ import type { System } from "./turn.ts";
 
 const ABOUT = `
 Servers and clients run on this machine (Linux), with values of 512 bytes. The whole run takes about a quarter of an hour.
-  default   three replicas as destiny init makes them: TLS, a synced log, signed commands, proven replies
+  default   three replicas as destiny init --protocol destiny makes them: TLS, a synced log, signed commands, proven replies
   external  the same with three external signers, over TLS
   dqpbft    four replicas of dqpbft, with proven replies
   etcd      three members with its defaults: a synced log, no TLS, no signatures

@@ -127,7 +127,7 @@ function describe({ putsPerSecond, longestMillis }: Load): string {
 
 async function measure(keys: number, minutes: number): Promise<Row> {
   const temporary = new TemporaryCluster();
-  const cluster = await temporary.found({ replicas: REPLICAS });
+  const cluster = await temporary.found({ protocol: "destiny", admission: "anyone", replicas: REPLICAS });
   for (let id = 0; id < REPLICAS; id += 1) setSmallCache(join(cluster.replicaDirectory(id), "replica.json"));
   try {
     await cluster.start();

@@ -12,7 +12,8 @@ export interface AdviceWords {
 export const LIBRARY_WORDS: AdviceWords = {
   command: "npx destiny",
   cluster: "--connect client.json",
-  keyless: "The connection has drawn the key, because it was given none: pass the option key, or act as a user",
+  keyless:
+    "The connection has drawn the key, because it was given none: pass the option key, or act as a user",
 };
 
 /**

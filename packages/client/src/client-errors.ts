@@ -197,10 +197,7 @@ export function describeRefusal(code: number): string {
 
 const REFUSAL_MESSAGES: ReadonlyMap<number, string> = new Map([
   [RefusalCode.BadSignature, "the request's signature is bad"],
-  [
-    RefusalCode.NotAdmitted,
-    "the cluster does not admit this key",
-  ],
+  [RefusalCode.NotAdmitted, "the cluster does not admit this key"],
   [RefusalCode.NotCoordinator, "another replica coordinates this client"],
   [RefusalCode.TimestampUsed, "a request with this timestamp has executed"],
   [RefusalCode.Superseded, "a later request of this client has executed"],

@@ -164,7 +164,7 @@ export function fewestReplicas(name: string, least: number): number {
 }
 
 /** Whether the protocol is safe only while no signer is compromised. */
-export function trustsSigners(protocol: Protocol): boolean {
+export function trustsSigners(protocol: ProtocolFacts): boolean {
   return protocol.faults(1).kind === "hybrid";
 }
 

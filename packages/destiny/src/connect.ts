@@ -1,12 +1,12 @@
 import { fileURLToPath } from "node:url";
 import { type AdviceWords, LIBRARY_WORDS } from "@destiny/client/admission-advice";
-import { keyBeside } from "@destiny/node/configuration/key-beside";
-import { shellWord } from "@destiny/system/process/shell-word";
 import { type AnyProof, proofHolds } from "@destiny/client/evidence/proof";
 import type { VerifiedReceipt } from "@destiny/client/evidence/receipt";
 import type { SigningKey } from "@destiny/client/keys/signing-key";
 import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 import { type KeyOpener, openKeyring } from "@destiny/client/sealed/key-opener";
+import { keyBeside } from "@destiny/node/configuration/key-beside";
+import { shellWord } from "@destiny/system/process/shell-word";
 import { type ClusterSource, describeCluster, fileOf } from "./cluster.ts";
 import type { CommonOptions } from "./common-options.ts";
 import type { Connection } from "./connection.ts";
@@ -36,7 +36,10 @@ export async function connect(source?: ClusterSource, options: ConnectOptions = 
   // A listed key cannot act for a user.
   const takesDefault = given === undefined && file !== undefined && options.certificate === undefined;
   const key = await readKey(takesDefault ? keyBeside(file, "clientKey") : given);
-  return openConnection({ cluster, key, opener: await readOpener(sealingKey), words: wordsFor(file) }, common);
+  return openConnection(
+    { cluster, key, opener: await readOpener(sealingKey), words: wordsFor(file) },
+    common,
+  );
 }
 
 function wordsFor(file: string | undefined): AdviceWords {

@@ -51,7 +51,7 @@ report(
   second.filter((call, at) => !isDeepStrictEqual(call, first[at])),
 );
 
-const cluster = await startCluster({ program, replicas: 3 });
+const cluster = await startCluster({ program, protocol: "destiny" });
 try {
   check("replicas", await callAll(service(cluster.db)));
   // After a checkpoint, the restarted replica does not fill its caches by a replay.

@@ -139,7 +139,7 @@ class Thief {
   async expectRefusals(): Promise<void> {
     const refusals = [
       REFUSED_ISSUER,
-      /ended with.*may not submit/s,
+      /ended with.*does not admit this key/s,
       /not an administrator's or an auditor's/,
     ];
     expect.soft(await this.attempts()).toEqual(refusals.map((each) => expect.stringMatching(each)));

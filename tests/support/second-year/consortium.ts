@@ -82,18 +82,16 @@ export class Consortium {
     this.#ports.set(name, port);
     rmSync(join(this.project, `${name}-server`), { recursive: true, force: true });
     return this.type(
-      `keys ${flags} --host 127.0.0.1 --base-port ${port} --dir ${name}-server --status loopback --relay-only`,
+      `keys ${flags} --host 127.0.0.1 --base-port ${port} --dir ${name}-server --status loopback`,
     );
   }
 
   async found(names: readonly string[]): Promise<void> {
     this.members = [...names];
     const each = (step: (name: string) => Promise<unknown>) => Promise.all(names.map(step));
-    await each((name) =>
-      this.drawKeys(name, `--founding --protocol dqpbft --organisation ${name} --keys-dir ${name}`),
-    );
+    await each((name) => this.drawKeys(name, `--founding --organisation ${name} --keys-dir ${name}`));
     const cards = names.map((name) => `${name}/${name}.card.json`).join(" ");
-    await this.type(`assemble ${cards} --program ${this.program} --history auditors --dir cluster`);
+    await this.type(`assemble ${cards} --program ${this.program} --dir cluster`);
     await each(async (name) => {
       await this.type(`accept cluster/genesis.json --config ${name}-server --program ${this.program}`);
       this.copy("cluster/client.json", `${name}/client.json`);

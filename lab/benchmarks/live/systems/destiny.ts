@@ -1,4 +1,5 @@
 // The list of service.ts. Each watcher has a key and a connection, with the library's defaults.
+import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { connect } from "destiny";
 import { BenchCluster } from "../../cluster/bench-cluster.ts";
@@ -19,7 +20,7 @@ export async function withSystem(plan: Plan, use: (system: System) => Promise<vo
     pids: () => cluster.serverPids,
     killMember: () => cluster.killLastReplica(),
     async watch(onResult) {
-      const db = await connect(clientFile, PATIENCE);
+      const db = await connect(clientFile, { key: randomBytes(32), ...PATIENCE });
       const live = db.live(auction);
       await follow<Rows>(personal ? live.personal() : live.shared(), (rows) => onResult(newestPriceOf(rows)));
       return () => db.close();

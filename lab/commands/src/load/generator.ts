@@ -129,7 +129,7 @@ export class Generator {
  * Returns a function that gives a client's connections and coordinator, by the client's position in the plan.
  */
 async function placesOf(
-  { wan, deadlineMillis }: GeneratorPlan,
+  { wan, deadlineMillis, sharesKey }: GeneratorPlan,
   cluster: ClusterDescription,
 ): Promise<(client: number) => Pick<ConnectOptions, "links" | "coordinator">> {
   if (wan !== undefined) {
@@ -141,7 +141,10 @@ async function placesOf(
   const links = new LinkPool(cluster);
   // All clients are on this machine, so the nearest coordinator is chosen once for all of them.
   const nearest = await drawNearest(cluster, AbortSignal.timeout(deadlineMillis));
-  return () => ({ links, coordinator: nearest ?? "assigned" });
+  return (client) => ({
+    links,
+    coordinator: nearest ?? (sharesKey ? client % cluster.faults.n : "assigned"),
+  });
 }
 
 /**

@@ -14,6 +14,8 @@ export interface LoadPlan {
   readonly cluster: ClusterDescription;
   /** The name from which the clients' keys are derived. Only one load at a time may use a name. */
   readonly name: string;
+  /** In place of those keys: the one key of all clients. */
+  readonly seed?: Uint8Array | undefined;
   readonly clients: number;
   /** The number of processes among which the clients are divided. */
   readonly generators: number;
@@ -175,7 +177,8 @@ function generatorPlans(plan: LoadPlan): GeneratorPlan[] {
   return Array.from({ length: blocks }, (_, index) => ({
     cluster,
     // Each generator gets consecutive clients, so that it has clients at all coordinators.
-    seeds: blockOf(seeds, index, blocks).map((seed) => toHex(seed)),
+    seeds: blockOf(seeds, index, blocks).map((own) => toHex(plan.seed ?? own)),
+    sharesKey: plan.seed !== undefined,
     bundle,
     payloadBytes,
     keys,

@@ -4,6 +4,8 @@ export interface GeneratorPlan {
   readonly cluster: Record<string, unknown>;
   /** The seed of each client's key, in hexadecimal. */
   readonly seeds: readonly string[];
+  /** Whether all clients have one key, which then cannot spread them over the coordinators. */
+  readonly sharesKey?: boolean;
   /** The number of commands that one signature covers. */
   readonly bundle: number;
   /** Bytes of each value that is written. */

@@ -1,8 +1,9 @@
 import { join } from "node:path";
-import { findCluster, withClusterOptions } from "@destiny/cli/cluster/find-cluster";
+import { descriptionPath, findCluster, seedOf, withClusterOptions } from "@destiny/cli/cluster/find-cluster";
+import { remoteEpoch } from "@destiny/cli/cluster/remote-epoch";
 import { fetchStatuses } from "@destiny/cli/cluster/statuses";
 import { decimal } from "@destiny/cli/options/options";
-import { Failure } from "@destiny/cli/output/failure";
+import { Failure, UsageError } from "@destiny/cli/output/failure";
 import { interruption } from "@destiny/cli/output/interruption";
 import { mebibytes, note, printJson, printLine } from "@destiny/cli/output/print";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -26,11 +27,12 @@ Examples:
 
 After each interval, a line shows the throughput, and the memory and disk space of each replica on this
 machine. Ctrl-C ends the load early, and prints the result so far. The load writes the keys load-0, load-1
-and so on, and changes no other key.`;
+and so on, and changes no other key. Its clients share one key and its limits, unless the cluster admits anyone.`;
 
 interface LoadCommandOptions extends LoadOptions {
   readonly dir?: string;
   readonly connect?: string;
+  readonly key?: string;
   readonly interval: number;
 }
 
@@ -43,6 +45,7 @@ export function loadCommand(): Command {
         .argParser(decimal(0.5, 3600))
         .default(10),
     )
+    .option("--key <file>", "the key of all clients (default: client.key beside client.json)")
     .addHelpText("after", EXAMPLES);
   return withLoadOptions(withClusterOptions(command)).action(load);
 }
@@ -58,7 +61,16 @@ async function load(options: LoadCommandOptions): Promise<void> {
   note(`connecting ${clients} clients`);
   const name = `load ${Date.now()} ${process.pid}`;
   const run = await LoadRun.open(
-    { cluster, name, clients, generators, bundle, payloadBytes: payload, keys },
+    {
+      cluster,
+      name,
+      seed: await sharedSeed(options),
+      clients,
+      generators,
+      bundle,
+      payloadBytes: payload,
+      keys,
+    },
     signal,
   );
   const { warmup, duration, interval, json } = options;
@@ -80,6 +92,15 @@ async function load(options: LoadCommandOptions): Promise<void> {
     divergences: divergences(statuses),
   });
   printResult(report, footprint, options);
+}
+
+/** The key of all clients; undefined if each may have its own. */
+async function sharedSeed(options: LoadCommandOptions): Promise<Uint8Array | undefined> {
+  const { admission } = (await remoteEpoch(descriptionPath(options))).genesis;
+  if (options.key === undefined && admission.type === "anyone") return undefined;
+  const seed = seedOf(options);
+  if (seed !== undefined) return seed;
+  throw new UsageError("this cluster admits only listed keys: give one with --key FILE");
 }
 
 function printResult(report: LoadReport, footprint: Footprint, { json }: LoadCommandOptions): void {

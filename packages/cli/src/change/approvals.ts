@@ -6,10 +6,10 @@ import { updateClientFile } from "@destiny/operator/changes/cluster-folder";
 import { digestOfProposal, missingApprovals, type Proposal } from "@destiny/operator/changes/proposal";
 import type { Survey } from "@destiny/operator/changes/survey";
 import { isThere } from "@destiny/system/files/read-text";
+import { clusterWords } from "../cluster/find-cluster.ts";
 import { shellWord } from "../output/command-name.ts";
 import { EXIT, UsageError } from "../output/failure.ts";
 import { invocation } from "../output/invocation.ts";
-import { clusterWords } from "../cluster/find-cluster.ts";
 import type { ChangeOptions } from "./change-options.ts";
 import type { ChangeOutput } from "./change-output.ts";
 

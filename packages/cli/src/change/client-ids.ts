@@ -13,10 +13,10 @@ import { printable } from "../output/user-text.ts";
 
 /**
  * Reads clients from arguments, each a key file, a file of ids, or ids with commas or spaces between them.
- * Returns each id once.
+ * Returns each id once. `onLabels` is told of each file whose names are ignored.
  */
-export function readClientIds(words: readonly string[]): string[] {
-  return [...new Set(words.flatMap(idsIn))];
+export function readClientIds(words: readonly string[], onLabels?: (file: string) => void): string[] {
+  return [...new Set(words.flatMap((word) => idsIn(word, onLabels)))];
 }
 
 /** Reads clients with the one name `as`, or with `named` from lists that have a name beside each id. */
@@ -42,7 +42,7 @@ export function readClients(
   };
 }
 
-function idsIn(word: string): string[] {
+function idsIn(word: string, onLabels?: (file: string) => void): string[] {
   const ids = word.split(/[\s,;]+/).filter((id) => id !== "");
   if (ids.length > 0 && ids.every((id) => /^(0x)?[0-9a-f]{64}$/i.test(id)))
     return ids.map((id) => checkId(id, `the argument ${id}`));
@@ -52,5 +52,7 @@ function idsIn(word: string): string[] {
     );
   }
   const isKey = /seed"\s*:/i.test(readText(word, "name a key file, or a file of ids"));
-  return isKey ? [readExposedClientId(word)] : readClientsFile(word, note);
+  return isKey
+    ? [readExposedClientId(word)]
+    : readClientsFile(word, note, onLabels && (() => onLabels(word)));
 }

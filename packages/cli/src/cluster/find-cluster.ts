@@ -81,7 +81,7 @@ export function adviceWordsOf(options: Pick<ClientOptions, "dir" | "connect">): 
 }
 
 /** The client's key; undefined if the options name none and no `client.key` lies beside the description. */
-export function seedOf(options: ClientOptions): Uint8Array | undefined {
+export function seedOf(options: Pick<ClientOptions, "dir" | "connect" | "key">): Uint8Array | undefined {
   if (options.key !== undefined) return readClientKey(options.key);
   const beside = join(dirname(descriptionPath(options)), CLUSTER_FILES.clientKey);
   return isThere(beside) ? readClientKey(beside) : undefined;

@@ -8,7 +8,14 @@ import { Failure, UsageError } from "../output/failure.ts";
 import { interruption, pause } from "../output/interruption.ts";
 import { note } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
-import { type ClientOptions, adviceWordsOf, certificateOf, descriptionPath, findCluster, seedOf } from "./find-cluster.ts";
+import {
+  adviceWordsOf,
+  type ClientOptions,
+  certificateOf,
+  descriptionPath,
+  findCluster,
+  seedOf,
+} from "./find-cluster.ts";
 import { keepClientFile } from "./keep-client-file.ts";
 
 /** The codes of the errors that mean wrong usage, which has exit status 2. */
@@ -49,7 +56,10 @@ export async function useConnection<T>(
     return await work(db);
   } catch (error) {
     if (!(error instanceof DestinyError)) throw error;
-    throw failureOf(error, error.code === "NOT_ADMITTED" ? unlistedMessage(error, options, key) : messageOf(error));
+    throw failureOf(
+      error,
+      error.code === "NOT_ADMITTED" ? unlistedMessage(error, options, key) : messageOf(error),
+    );
   } finally {
     await db?.close();
   }
@@ -91,14 +101,18 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): boolean
  * The message of a client's error. Advice names flags in place of the library's options, and a refusal shows
  * its code and data.
  */
-function messageOf({ message, refusal, versions }: DestinyError): string {
+function messageOf({ code, message, refusal, versions }: DestinyError): string {
   if (refusal !== undefined) return `${message} (refusal ${refusal.code}: ${JSON.stringify(refusal.data)})`;
   if (versions?.client === null) return `${message}: give --service-version`;
   if (code === "CURSOR_TOO_OLD") return message.replace('after: "oldest"', "--after oldest");
   return message;
 }
 
-function unlistedMessage({ mayHaveExecuted }: DestinyError, options: ClientOptions, key: Uint8Array | undefined): string {
+function unlistedMessage(
+  { mayHaveExecuted }: DestinyError,
+  options: ClientOptions,
+  key: Uint8Array | undefined,
+): string {
   return [
     `the cluster does not admit this key${options.key && !options.certificate ? ", unless it has a --certificate" : ""}`,
     ...(mayHaveExecuted ? ["The call may have executed"] : []),

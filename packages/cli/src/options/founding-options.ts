@@ -5,10 +5,10 @@ import { readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { issuersOf } from "@destiny/node/genesis/issuers";
-import { readClientsFile, readNamedClients } from "@destiny/operator/init/clients-file";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { describeFirstProgram } from "@destiny/operator/local/describe-program";
 import { Option } from "commander";
+import { readClientIds, readClients } from "../change/client-ids.ts";
 import { shellWord } from "../output/command-name.ts";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";
@@ -20,7 +20,7 @@ import { repeated } from "./options.ts";
 export interface FoundingOptions extends HistoryOptions {
   readonly program?: string;
   readonly with?: string;
-  readonly clients?: string;
+  readonly clients?: readonly string[];
   readonly named?: true;
   readonly anyone?: true;
   readonly issuer?: readonly string[];
@@ -32,11 +32,11 @@ export function withOption(): Option {
 }
 
 /** `--clients`: who may submit. */
-export function clientsOption(beside = "client.key and the gateways"): Option {
+export function clientsOption(beside = "client.key and the gateways", flags = "--clients <keys...>"): Option {
   return new Option(
-    "--clients <file>",
-    `ids of the clients that may submit beside ${beside}, one on each line or as JSON`,
-  );
+    flags,
+    `the keys that may call beside ${beside}: ids, key files, or files with an id on each line or as JSON; may be repeated`,
+  ).argParser(repeated);
 }
 
 /** `--anyone`: the cluster has no list of clients. */
@@ -62,7 +62,7 @@ export function issuersOption(): Option {
   ).argParser(repeated);
 }
 
-/** Reads the file of `--clients`. */
+/** Reads the files of `--clients`. */
 export function clientsPlan({
   anyone,
   clients,
@@ -75,11 +75,12 @@ export function clientsPlan({
     return anyone ? { admission: "anyone" } : {};
   }
   if (named) {
-    const list = readNamedClients(clients, note);
+    const list = readClients(clients, { named });
     return { admission: list.clients, clientNames: list.names };
   }
-  const onLabels = (): void => note(`the service will not see the names in ${clients}: that needs --named`);
-  return { admission: readClientsFile(clients, note, program === undefined ? undefined : onLabels) };
+  const onLabels = (file: string): void =>
+    note(`the service will not see the names in ${file}: that needs --named`);
+  return { admission: readClientIds(clients, program === undefined ? undefined : onLabels) };
 }
 
 /**
@@ -140,7 +141,7 @@ export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, di
   if (!isIncluded || listed.size > replicas.length + 1) refuse("--clients", "for other clients");
   if (Object.entries(clientNames).some(([id, name]) => admission.names?.[id] !== name)) {
     throw new UsageError(
-      `the cluster in ${directory} does not have the names of ${options.clients}: leave --named out, and change the names with destiny clients add --named`,
+      `the cluster in ${directory} does not have the names of ${options.clients?.join(" ")}: leave --named out, and change the names with destiny clients add --named`,
     );
   }
 }

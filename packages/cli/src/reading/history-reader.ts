@@ -32,21 +32,27 @@ export async function asHistoryReader<T>(
     try {
       return await read(seed);
     } catch (error) {
-      if (!(error instanceof ReadRefusedError)) throw error;
-      if (error.code === ReadRefusal.Unsupported)
-        throw new Failure(
-          "this cluster records no history, because it is too old: run destiny migrate --check on a replica's folder",
-        );
-      if (error.code !== ReadRefusal.Forbidden) throw error;
+      rethrowUnlessForbidden(error);
     }
   }
   throw new Failure(await describeRefusal(options, options.key === undefined ? undefined : seeds[0]));
 }
 
+function rethrowUnlessForbidden(error: unknown): void {
+  const code = error instanceof ReadRefusedError ? error.code : undefined;
+  if (code === ReadRefusal.Forbidden) return;
+  if (code !== ReadRefusal.Unsupported) throw error;
+  throw new Failure(
+    "this cluster records no history, because it is too old: run destiny migrate --check on a replica's folder",
+  );
+}
+
 /** An open history does not know the administrators, unless it has auditors. */
 function filesOf(options: ReaderOptions): string[] {
   if (options.key !== undefined) return [options.key];
-  return (["adminKey", "clientKey"] as const).flatMap((key) => keyBeside(descriptionPath(options), key) ?? []);
+  return (["adminKey", "clientKey"] as const).flatMap(
+    (key) => keyBeside(descriptionPath(options), key) ?? [],
+  );
 }
 
 async function describeRefusal(options: ReaderOptions, given: Uint8Array | undefined): Promise<string> {

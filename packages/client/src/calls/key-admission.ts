@@ -108,6 +108,7 @@ export class KeyAdmission implements UserListener {
     const error = user?.error;
     const refusal = refusing === null ? undefined : () => new NotAdmittedError(advice, refusing);
     client.calls.refusal = error === undefined ? refusal : () => error.forCall(false);
-    if (refusal !== undefined) session().rejectAll((isSent) => (isSent ? new RemovedError(advice) : refusal()));
+    if (refusal !== undefined)
+      session().rejectAll((isSent) => (isSent ? new RemovedError(advice) : refusal()));
   }
 }

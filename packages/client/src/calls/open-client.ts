@@ -53,8 +53,15 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
     };
     const shared = { cluster, pool, onEpoch: options.onEpoch, openLocalLink, sharesLinks, proofs, release };
     const connectMillis = Math.max(1, full.connectMillis - (runningMillis() - begun));
-    const advice = admissionAdvice(hasNewKey ? undefined : toHex(key.publicKey), options.words ?? LIBRARY_WORDS);
-    client = new Client({ ...shared, key, first, options: { ...full, connectMillis, admissionAdvice: advice } }, probe);
+    client = new Client(
+      {
+        ...shared,
+        key,
+        first,
+        options: { ...full, connectMillis, admissionAdvice: adviceFor(options, key) },
+      },
+      probe,
+    );
     if (client.cluster === cluster) distances?.passTo(client.ranking);
     startRenewals(client);
     client.start();
@@ -69,6 +76,10 @@ export async function openClient(options: ConnectOptions, openLocalLink?: OpenLo
     await verifier?.release();
     throw error;
   }
+}
+
+function adviceFor({ seed, signer, words = LIBRARY_WORDS }: ConnectOptions, key: ClientKey): string {
+  return admissionAdvice((seed ?? signer) && toHex(key.publicKey), words);
 }
 
 function startRenewals(client: Client): void {

@@ -360,7 +360,7 @@ test("a refusal that others do not share is told when the deadline passes", () =
   const ticket = stage.submit(1, 1500);
   stage.reply(0, stage.cluster.refusal(stage.takeRequest(), RefusalCode.NotAdmitted));
   stage.pass(1500);
-  expect(String(stage.error(ticket))).toContain("replica 0: this client may not submit");
+  expect(String(stage.error(ticket))).toContain("replica 0: the cluster does not admit this key");
 });
 
 test("equal plain replies of enough distinct replicas settle, others do not", () => {

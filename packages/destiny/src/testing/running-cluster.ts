@@ -99,10 +99,8 @@ class RunningCluster implements TestCluster {
 
   async client(name: string): Promise<Connection> {
     const id = testId(name);
-    const { admission } = this.#running().genesis;
-    if (this.#admitsNames && !admissionTestOf(admission)(id))
-      await this.#changes.admit(id, this.#stopping.signal);
-    const organisation = admission.names?.[id];
+    if (this.#awaitsAdmission(id)) await this.#changes.admit(id, this.#stopping.signal);
+    const organisation = this.#running().genesis.admission.names?.[id];
     const opener = organisation === undefined ? undefined : this.#openerOf(organisation);
     return await (this.#connections.get(name) ?? this.#connect(name, testSeed(name), opener));
   }
@@ -118,7 +116,12 @@ class RunningCluster implements TestCluster {
   }
 
   keyFile(name: string): string {
-    this.#running();
+    if (this.#awaitsAdmission(testId(name))) {
+      const quoted = JSON.stringify(name);
+      throw badArgument(
+        `the cluster does not admit ${quoted}: list that name in the option clients of startCluster, or first await client(${quoted})`,
+      );
+    }
     const path = join(this.#temporary.folder, `${testId(name)}.key`);
     if (!existsSync(path)) writeClientKey(path, toHex(testSeed(name)));
     return path;
@@ -155,6 +158,11 @@ class RunningCluster implements TestCluster {
     if (this.#lost.length > 0) throw new Error(`during the test, ${this.#lost.join("; ")}`);
   }
 
+  #awaitsAdmission(id: string): boolean {
+    const { admission } = this.#running().genesis;
+    return this.#admitsNames && !admissionTestOf(admission)(id) && !this.#changes.admitted.has(id);
+  }
+
   /** A user opens by its roles, as at a gateway. A named client opens all, as a program with the key does. */
   #openerOf(organisation: string, roles?: readonly string[]): KeyOpener {
     const fileKeys: KeyOpener["fileKeys"] = async (headers) => {
@@ -182,9 +190,10 @@ class RunningCluster implements TestCluster {
 
 /** Adds a client, or an issuer with its sealing key, to a test's cluster when it is first needed. */
 class TestChanges {
+  /** The ids of the clients that were added. */
+  readonly admitted = new Set<string>();
   readonly #directory: string;
   readonly #issuers = new Map<string, Issuer>();
-  readonly #admitted = new Set<string>();
   #previous: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string) {
@@ -193,10 +202,10 @@ class TestChanges {
 
   admit(id: string, signal: AbortSignal): Promise<void> {
     return this.#inTurn(async () => {
-      if (this.#admitted.has(id)) return;
+      if (this.admitted.has(id)) return;
       const change = { type: "add-clients", clients: [id] } as const;
       await changeCluster(this.#directory, { type: "clients", change }, { signal });
-      this.#admitted.add(id);
+      this.admitted.add(id);
     });
   }
 

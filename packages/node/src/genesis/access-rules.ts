@@ -50,7 +50,7 @@ export function checkAccessRules(genesis: Genesis): void {
       );
     if (!admits(client))
       throw new ConfigurationError(
-        `the access rules name ${client}, who may not submit: add that key to the clients`,
+        `the access rules name ${client}, who may not submit: add that key to the clients, in a new cluster with --clients`,
       );
   }
 }

@@ -23,24 +23,26 @@ const multisig = (await bed.founders(3, () => ({ certificates: "multisig" }))) a
 test("the same cards and options give the same two files, and no key", async () => {
   const one = bed.fresh();
   const other = bed.fresh();
-  for (const directory of [one, other]) await assembleCluster({ cards, directory, name: "ours", admission: [] });
+  for (const directory of [one, other])
+    await assembleCluster({ cards, directory, name: "ours", admission: [] });
   expect([...filesIn(one).keys()]).toEqual(["client.json", "genesis.json"]);
   expect(filesIn(one)).toEqual(filesIn(other));
 });
 
 test("the genesis has the cards in their order, the parameters of init, and n - f of the administrators", async () => {
   const genesis = await bed.assemble(cards);
-  const dealt = await initCluster(
-    { directory: bed.fresh(), basePort: 7_000 },
-    () => undefined,
-  );
+  const dealt = await initCluster({ directory: bed.fresh(), basePort: 7_000 }, () => undefined);
   expect(genesis.parameters).toEqual(dealt.genesis.parameters);
   expect(seatsOf(genesis).map((seat) => fingerprintOfFounder(seat, "dqpbft"))).toEqual(
     cards.map(cardOf).map(fingerprintOfCard),
   );
   expect(genesis.administrators).toEqual({ keys: admins, threshold: 3 });
   for (const each of [genesis, dealt.genesis]) {
-    expect(each).toMatchObject({ protocol: "dqpbft", admission: { type: "list" }, history: { readers: "auditors" } });
+    expect(each).toMatchObject({
+      protocol: "dqpbft",
+      admission: { type: "list" },
+      history: { readers: "auditors" },
+    });
     expect(each.replicas).toHaveLength(4);
   }
   expect(warningsOf(genesis)).toEqual([]);
@@ -67,12 +69,21 @@ test("a genesis from cards has the names of the list of clients", async () => {
   expect(genesis.admission.names).toEqual({ [client]: "acme" });
 });
 
-test.each(["destiny", "dqhybster", "single-hybster"])("%s is founded only with external signers", async (protocol) => {
-  await expect(bed.founder({ protocol })).rejects.toThrow(/embedded signer of this machine.* --signer/);
-  const external = await bed.founders(3, (i) => ({ protocol, signer: drawSignerCard(), administrator: admins[i] }));
-  expect((await bed.assemble(external)).protocol).toBe(protocol);
-  await expect(bed.assemble(external.with(2, bed.resigned(c, { protocol })))).rejects.toThrow("embedded signer of replica 2");
-});
+test.each(["destiny", "dqhybster", "single-hybster"])(
+  "%s is founded only with external signers",
+  async (protocol) => {
+    await expect(bed.founder({ protocol })).rejects.toThrow(/embedded signer of this machine.* --signer/);
+    const external = await bed.founders(3, (i) => ({
+      protocol,
+      signer: drawSignerCard(),
+      administrator: admins[i],
+    }));
+    expect((await bed.assemble(external)).protocol).toBe(protocol);
+    await expect(bed.assemble(external.with(2, bed.resigned(c, { protocol })))).rejects.toThrow(
+      "embedded signer of replica 2",
+    );
+  },
+);
 
 test("founders say who may call", async () => {
   await expect(bed.assemble(cards, { admission: undefined })).rejects.toThrow(/no key could call.* --anyone/);

@@ -140,7 +140,9 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     ),
   );
   const organisations = recordsOfFounders(genesis, founders);
-  const whole = parseGenesis(JSON.parse(JSON.stringify({ ...genesis, access, auditorServers, organisations })));
+  const whole = parseGenesis(
+    JSON.parse(JSON.stringify({ ...genesis, access, auditorServers, organisations })),
+  );
   checkFoundersSigners(whole);
   checkHasCallers(plan);
   return whole;

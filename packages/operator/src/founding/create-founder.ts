@@ -24,7 +24,8 @@ export interface FounderPlan extends MachinePlace, MachineOwner {
 export async function createFounder(plan: FounderPlan): Promise<DrawnKeys> {
   const { signer, administrator, organisation, certificates: kind = signer?.scheme ?? "list" } = plan;
   const protocol = protocolOf(plan.protocol ?? DEFAULT_PROTOCOL);
-  if (signer === undefined && trustsSigners(protocol)) throw embeddedSignerError(protocol.name, "this machine");
+  if (signer === undefined && trustsSigners(protocol))
+    throw embeddedSignerError(protocol.name, "this machine");
   const directory = resolve(plan.directory);
   const card = await writeNewFolder(directory, FILES.settings, async (draft) =>
     drawCard(draft, {

@@ -104,7 +104,13 @@ test("a card's issuer speaks for that card's name, and the review notices any ot
   const id = bed.newId();
   const genesis = await bed.assemble(cards, { issuers: { Delta: id } });
   const { organisation, key } = readIssuerFile(join(b.keys, "issuer.key"));
-  const issuers = { Acme: a.issuer, [organisation]: publicKeyOf(key), Cedar: c.issuer, Dune: d.issuer, Delta: id };
+  const issuers = {
+    Acme: a.issuer,
+    [organisation]: publicKeyOf(key),
+    Cedar: c.issuer,
+    Dune: d.issuer,
+    Delta: id,
+  };
   expect(genesis.admission.issuers).toEqual(issuers);
   expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([
     expect.stringContaining(`${id} can admit any key as "Delta"`),

@@ -9,7 +9,7 @@ import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
 import { nameParts, partsIn, partsOf } from "@destiny/node/genesis/owners";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { clientChangesAfter } from "@destiny/node/host/setup/client-changes";
-import { FoundingBed } from "@destiny/testkit/node/founding-bed";
+import { drawSignerCard, FoundingBed } from "@destiny/testkit/node/founding-bed";
 import { afterAll, expect, test } from "vitest";
 import { draftNext } from "../changes/draft.ts";
 import { type Intent, isInForce } from "../changes/intent.ts";
@@ -29,7 +29,9 @@ async function draw(name: string, more = {}): Promise<string> {
   return (await createOrganisation(plan, name, bed.fresh())).cardPath;
 }
 
-const cards = [await draw("a"), await draw("b"), await draw("c"), await draw("d")] as const;
+/** Under this protocol, three replicas go on after one of four has left. */
+const found = (name: string) => draw(name, { protocol: "destiny", signer: drawSignerCard() });
+const cards = [await found("a"), await found("b"), await found("c"), await found("d")] as const;
 const genesis = await bed.assemble(cards);
 const cluster = toHex(clusterOf(genesis));
 const b = readOrganisationCard(cards[1]);
@@ -68,7 +70,7 @@ test("one change admits a card, and approvers see its fingerprint, the faults an
   const { next, text } = change([{ type: "admit", organisation: e }]);
   expect(partsOf(next, "e")).toEqual({ ...e.keys, replicas: [4], sealingKeys: [e.sealingKey] });
   expect(text).toContain(fingerprintOfOrganisation(e));
-  expect(text).toContain("1 of 5 replicas may fail or lie afterwards, and 1 of 4 now");
+  expect(text).toContain("2 of 5 replicas may fail or lie afterwards, and 1 of 4 now");
   expect(text).toContain("4 of 5 administrators must approve a change afterwards, and 3 of 4 now");
   for (const kind of Object.keys(e.keys)) {
     const organisation = { ...e, keys: { ...e.keys, [kind]: [bed.newId()] } };

@@ -53,7 +53,7 @@ async function dev({ names, dir, port, ...given }: DevOptions): Promise<void> {
     const directory = resolve(folder.cluster);
     const options = { ...given, dir: directory, watch: true } as const;
     const founding = {
-      clients: folder.writeKeys(),
+      clients: [folder.writeKeys()],
       named: true,
       relayOnly: true,
     } as const;

@@ -89,7 +89,7 @@ export function assembleCommand(): Command {
       "leave the program's digest out of the genesis, so that replicas may run other code",
     )
     .addOption(withOption())
-    .addOption(clientsOption("the gateways"))
+    .addOption(clientsOption("the gateways", "--clients <keys>"))
     .addOption(anyoneOption())
     .addOption(namedOption())
     .addOption(issuersOption())

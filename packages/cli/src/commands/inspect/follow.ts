@@ -8,11 +8,7 @@ import { describeService } from "@destiny/runtime/program/program";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command } from "commander";
-import {
-  type ClientOptions,
-  findCluster,
-  withClusterOptions,
-} from "../../cluster/find-cluster.ts";
+import { type ClientOptions, findCluster, withClusterOptions } from "../../cluster/find-cluster.ts";
 import { parseListenAddress } from "../../gateway/listen-address.ts";
 import { deadlineOption, jsonOption } from "../../options/options.ts";
 import { UsageError } from "../../output/failure.ts";
@@ -70,31 +66,32 @@ async function follow(options: FollowOptions): Promise<void> {
   const metrics =
     options.metrics && (await serveLag("follower", options.metrics, (line) => progress.line(line)));
   let lineAt = Number.NEGATIVE_INFINITY;
-  const done = await asHistoryReader(options, (seed) => followHistory({
-    cluster,
-    from,
-    seed,
-    dir: out,
-    signal,
-    metrics,
-    once: once && { deadlineMillis: deadline * 1_000 },
-    onProgress: (now) => {
-      if (now.pages === 0) return progress.line(`following ${startOf(now, from)} into ${out}`);
-      if (performance.now() < lineAt + LINE_MILLIS || now.slot === 0)
-        return progress.update(describe(out, now));
-      lineAt = performance.now();
-      if (!once) progress.stage(describe(out, now));
-    },
-    onMissingCode: ({ service = null }) =>
-      progress.line(
-        `the replicas do not give the code of ${describeService(service)}: its audit needs --program`,
-      ),
-    onObstacle: (obstacle) => progress.line(obstacle === null ? "following again" : `waiting: ${obstacle}`),
-  }))
-    .finally(() => {
-      progress.clear();
-      metrics?.close();
-    });
+  const done = await asHistoryReader(options, (seed) =>
+    followHistory({
+      cluster,
+      from,
+      seed,
+      dir: out,
+      signal,
+      metrics,
+      once: once && { deadlineMillis: deadline * 1_000 },
+      onProgress: (now) => {
+        if (now.pages === 0) return progress.line(`following ${startOf(now, from)} into ${out}`);
+        if (performance.now() < lineAt + LINE_MILLIS || now.slot === 0)
+          return progress.update(describe(out, now));
+        lineAt = performance.now();
+        if (!once) progress.stage(describe(out, now));
+      },
+      onMissingCode: ({ service = null }) =>
+        progress.line(
+          `the replicas do not give the code of ${describeService(service)}: its audit needs --program`,
+        ),
+      onObstacle: (obstacle) => progress.line(obstacle === null ? "following again" : `waiting: ${obstacle}`),
+    }),
+  ).finally(() => {
+    progress.clear();
+    metrics?.close();
+  });
   if (json) printJson(done);
   else printLine(describe(out, done));
   if (once) signal.throwIfAborted();

@@ -20,9 +20,9 @@ import { printJson, printLine } from "../../output/print.ts";
 import { Progress } from "../../output/progress.ts";
 import { printable } from "../../output/user-text.ts";
 import { BridgedCommand } from "../../reading/bridged-command.ts";
+import { asHistoryReader, readerKeyOption } from "../../reading/history-reader.ts";
 import { serveLag } from "../../reading/serve-lag.ts";
 import { exportCluster } from "../back-up/export.ts";
-import { asHistoryReader, readerKeyOption } from "../../reading/history-reader.ts";
 
 const EXAMPLES = `
 Examples:
@@ -177,20 +177,21 @@ async function fromCluster(flags: Flags, options: CommonOptions): Promise<number
   await options.sealingKeys?.compareWith(cluster);
   if (!once) surviveHangups(options.log);
   const metrics = flags.metrics && (await serveLag("mirror", flags.metrics, options.log));
-  return asHistoryReader(flags, (seed) => mirrorCluster({
-    ...options,
-    cluster,
-    seed,
-    dir,
-    from,
-    metrics,
-    once: once && { deadlineMillis: deadline * 1_000 },
-    fetchExport: (out, present) =>
-      exportCluster({ ...flags, out, incompleteOut: out }, present).catch((error: unknown) => {
-        // A mirror has no attachments.
-        if (!(error instanceof IncompleteExportError)) throw error;
-        return error.facts;
-      }),
-  }))
-    .finally(() => metrics?.close());
+  return asHistoryReader(flags, (seed) =>
+    mirrorCluster({
+      ...options,
+      cluster,
+      seed,
+      dir,
+      from,
+      metrics,
+      once: once && { deadlineMillis: deadline * 1_000 },
+      fetchExport: (out, present) =>
+        exportCluster({ ...flags, out, incompleteOut: out }, present).catch((error: unknown) => {
+          // A mirror has no attachments.
+          if (!(error instanceof IncompleteExportError)) throw error;
+          return error.facts;
+        }),
+    }),
+  ).finally(() => metrics?.close());
 }

@@ -31,7 +31,10 @@ export class Refusals {
     if (code === RefusalCode.BadSignature) return sender.dispute(submission);
     if (this.#neverExecutes(submission, code)) return submissions.skip(submission);
     if (code === RefusalCode.TimestampUsed && this.#mayStillBeAnswered(submission)) return;
-    submissions.settle(submission, { ok: false, error: errorOfRefusal(code, agreeing, options.admissionAdvice) });
+    submissions.settle(submission, {
+      ok: false,
+      error: errorOfRefusal(code, agreeing, options.admissionAdvice),
+    });
   }
 
   /**

@@ -51,7 +51,8 @@ export class ClusterWatch {
   readonly service = (): ServiceFacts => {
     if (this.#facts !== undefined) return this.#facts;
     // The refused request was the gateway's own question. The caller's request was not sent.
-    if (this.#trouble instanceof NotAdmittedError) throw new NotAdmittedError(this.#trouble.advice, this.#trouble.replicas);
+    if (this.#trouble instanceof NotAdmittedError)
+      throw new NotAdmittedError(this.#trouble.advice, this.#trouble.replicas);
     if (this.#trouble instanceof RefusedError)
       throw new RefusedError(this.#trouble.code, this.#trouble.replicas);
     const message = `The gateway waits for the cluster, and has executed nothing: ${this.#trouble?.message ?? "no answer yet"}.`;
