@@ -186,3 +186,16 @@ test("a damaged file of identities gets a warning, and the gateway serves", asyn
   expect(await put(await start(1, { identitiesFile }), "k")).toBe("201");
   expect(warnings).toEqual([expect.stringContaining("damaged")]);
 });
+
+test.each([
+  [undefined, "201 again"],
+  [7_200_000, "204"],
+])("with the age %s, a repeat after 23 hours gets %s", async (ageMillis, answer) => {
+  const bed = await start(1, { ageMillis });
+  await put(bed, "k");
+  for (const millis of [1_000, 1_000, 23 * 3_600_000]) {
+    now += millis;
+    stage.agree(now);
+  }
+  expect(await put(bed, "k")).toBe(answer);
+});

@@ -37,9 +37,9 @@ export function cellReaderOf(shape: Shape, options: ReadingOptions): CellReader 
 
 /** The text of a cell that is guarded against a spreadsheet's conversions, as `'007`, `'007'` and `="007"` are. */
 export function protectedText(cell: string): string | undefined {
-  if (!/^\t*['=]/.test(cell)) return undefined;
+  if (!/^\s*['=]/.test(cell)) return undefined;
   const bare = cell.replace(OUTER_TABS, "");
-  return enclosedText(bare) ?? markedText(bare) ?? /^="([^"]*)"$/.exec(bare)?.[1];
+  return enclosedText(cell.trim()) ?? markedText(bare) ?? /^="([^"]*)"$/.exec(bare)?.[1];
 }
 
 /** Shops put a tab before or behind a number, so that a spreadsheet takes it as a text. */

@@ -15,11 +15,12 @@ import {
   type ReadingOptions,
   ROW_BYTES_MAX,
   type Row,
+  shellWord,
   type Table,
 } from "./table.ts";
 
 const QUOTES_ADVICE =
-  '--quotes padded (for a tab or a space beside "), --quotes loose (for 24" in a cell), --quotes backslash (for \\") or --quotes none';
+  '--quotes padded (for a tab or a space beside "), --quotes loose (for 24" or ="007" in a cell), --quotes backslash (for \\") or --quotes none';
 /** Programs for DOS and for mainframes end a file with this character. */
 const END_OF_FILE = "\x1a";
 
@@ -123,7 +124,7 @@ export class CsvTable implements Table {
     if (!this.#options.raggedRows && (cells.length < this.#cellsMin || cells.length > columns.length))
       return `the header has ${columns.length} cells, and this row has ${cells.length}: if its values are in the right columns, give --ragged-rows`;
     if (cells.every((cell, at) => cell.trim() === (this.#header.cells[at]?.trim() ?? "")))
-      return `it repeats the header: give --skip-row ${quoted(cells.find(isFilled)?.trim() ?? "")}`;
+      return `it repeats the header: give --skip-row ${shellWord(cells.find(isFilled)?.trim() ?? "")}`;
     const at = cells.findIndex((cell, index) => !columns[index]?.heading && isFilled(cell));
     if (at < 0 || this.#options.ignore?.includes("")) return undefined;
     return `column ${at + 1} has a value and no heading: if a value has the separator in it, enclose that value in ". Otherwise add a heading, or give --ignore "" to leave such cells out`;

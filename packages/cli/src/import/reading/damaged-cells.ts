@@ -5,6 +5,8 @@ import { quoted, type ReadingOptions, type Row, type Suspicion } from "./table.t
 
 const EXPORT_AGAIN = "export the file again, and do not save it from a spreadsheet";
 const MONTH = "(?:Jan|Feb|Mar|Mrz|Apr|Ma[iy]|Jun|Jul|Aug|Sep|O[ck]t|Nov|De[cz])";
+/** Apostrophes, backticks and invisible characters. */
+const GUARD = "['`‘’´\u200b-\u200f\u202a-\u202e]";
 /** A spreadsheet keeps 15 digits of a number. */
 const LONG_NUMBER = /^[1-9]\d{15,}$/;
 
@@ -68,7 +70,7 @@ const DAMAGES: readonly Damage[] = [
   },
   {
     kind: "guards",
-    pattern: /^(?:['`‘’´](?=\D*\d{4})[A-Z\d][\w -]*['`‘’´]?|\d{6,}['`’´])$/,
+    pattern: new RegExp(`^(?:${GUARD}+(?=\\D*\\d{4})[A-Z\\d][\\w -]*${GUARD}*|\\d{6,}${GUARD}+)$`),
     message: () => "keeps a mark that may only guard it against spreadsheets: remove that mark",
   },
   {
@@ -108,7 +110,7 @@ export class DamagedCells {
   #suspicionsOfCell(whole: string, column: CountedColumn, at: number): Suspicion[] {
     const cell = whole.trim();
     return DAMAGES.flatMap(({ kind, pattern, message, isOrdinary }, index) => {
-      if (!pattern.test(cell) || (kind === "guards" && protectedText(whole) !== undefined)) return [];
+      if (!pattern.test(kind === "guards" ? (protectedText(whole) ?? cell) : cell)) return [];
       return {
         kind,
         topic: `${at} ${index}`,

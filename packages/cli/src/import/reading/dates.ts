@@ -2,8 +2,9 @@ import { CellError, type ReadingOptions } from "./table.ts";
 import { offsetOf } from "./time-zones.ts";
 
 const LANGUAGES = ["en", "de", "fr", "es", "it", "nl", "pt"];
-/** An offset, an abbreviation or a place. The place may follow an offset in brackets, as Java and Temporal write it. */
-const ZONE = /((?:UTC|GMT)? ?[+-]\d\d?(?::?\d\d)?|(?![ap]m\b)[a-z]{1,5}|[a-z]+\/[\w/+-]+)(?:\[[\w/+-]+\])?/;
+/** An offset, an abbreviation or a place. Java, Go and Temporal write a name behind the offset, which adds nothing. */
+const ZONE =
+  /[[(]?((?:UTC|GMT)? ?[+-]\d\d?(?::?\d\d)?|(?![ap]m\b)[a-z]{1,5}|[a-z]+\/[\w/+-]+)(?:(?<=\d)(?:\[[\w/+-]+| \(?[a-z]{3,5}))?[\])]?/;
 const WITH_TIME = new RegExp(
   `^(.+?)(?:T|,? +)(\\d\\d?):(\\d\\d)(?::(\\d\\d)([.,]\\d+)?)?\\s*(?:([ap]m)\\s*)?(?:${ZONE.source})?$`,
   "i",

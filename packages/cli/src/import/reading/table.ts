@@ -103,6 +103,11 @@ export function isReasonHeading(heading: string): boolean {
   return /^refused_[\da-f]{12}$/.test(heading);
 }
 
+/** A cell as the value of a flag, in quotes that a shell removes. */
+export function shellWord(text: string): string {
+  return /["$`!\\]/.test(text) ? `'${text.replaceAll("'", "'\\''")}'` : `"${text}"`;
+}
+
 /** A text of the file in quotes, shortened for a message. */
 export function quoted(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);

@@ -33,7 +33,7 @@ export function offsetOf(local: string, written: string | undefined, { timeZone 
   const offset = ABBREVIATIONS.get(zone.toUpperCase());
   if (offset !== undefined) return offset;
   throw new CellError(
-    `has the zone ${zone}, and such a name can mean several: give its offset as in --time-zone ${zone}=+HH:MM or --time-zone ${zone}=-HH:MM`,
+    `has the zone ${zone}, and such a name can mean several: give its offset or its place, as in --time-zone ${zone}=-HH:MM or --time-zone ${zone}=Area/City`,
   );
 }
 

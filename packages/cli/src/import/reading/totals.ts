@@ -1,5 +1,5 @@
 import { type Column, valueIn } from "./header.ts";
-import { type Finding, quoted, type Row, type Suspicion } from "./table.ts";
+import { type Finding, type Row, type Suspicion, shellWord } from "./table.ts";
 
 const WORD =
   "(?:(?:grand |sub[ -]?)?total[es]?|totaal|sum|(?:gesamt|zwischen|end)?summe|gesamt(?:ergebnis|betrag)?|(?:opening|closing) balance|(?:anfangs|end)saldo)";
@@ -15,7 +15,9 @@ interface SummedColumn extends Column {
   /** Of all rows, and of those since the last row of totals. */
   sum: number;
   subtotal: number;
+  /** The numbers in those two sums. */
   summed: number;
+  inSubtotal: number;
   filled: number;
 }
 
@@ -28,7 +30,14 @@ export class Totals {
   #rows = 0;
 
   constructor(columns: readonly Column[]) {
-    this.#columns = columns.map((column) => ({ ...column, sum: 0, subtotal: 0, summed: 0, filled: 0 }));
+    this.#columns = columns.map((column) => ({
+      ...column,
+      sum: 0,
+      subtotal: 0,
+      summed: 0,
+      inSubtotal: 0,
+      filled: 0,
+    }));
   }
 
   /** Takes the next row. */
@@ -39,24 +48,35 @@ export class Totals {
       this.#add(row);
       return [];
     }
-    for (const column of this.#columns) column.subtotal = 0;
+    for (const column of this.#columns) Object.assign(column, { subtotal: 0, inSubtotal: 0 });
     if (this.#labels.size < LABELS_MAX) this.#labels.add(label);
-    const message = `it looks like a row of totals: to leave it out, give --skip-row ${quoted(label)}`;
+    const message = `it looks like a row of totals: to leave it out, give --skip-row ${shellWord(label)}`;
     return [{ kind: "totals", topic: this.#labels.has(label) ? label : "", message }];
   }
 
   #labelOf({ cells = [], value }: Row): string | undefined {
+    const labels = cells.filter((cell) => LONGER_LABEL.test(cell));
+    const exact = labels.find((cell) => LABEL.test(cell));
+    if (exact !== undefined || labels.length === 0) return exact?.trim();
+    // A complete row with the amount of the one row above it is no sign of a sum.
+    const summedMin = this.#gapIn(cells) < 0 ? 2 : 1;
     const hasSum = this.#columns.some((column) => {
       const amount = amountIn(value, column);
-      return isSum(amount, column.sum) || isSum(amount, column.subtotal);
+      if (column.summed >= summedMin && isSum(amount, column.sum)) return true;
+      return column.inSubtotal >= summedMin && isSum(amount, column.subtotal);
     });
-    return cells.find((cell) => (hasSum ? LONGER_LABEL : LABEL).test(cell))?.trim();
+    return hasSum ? labels[0]?.trim() : undefined;
+  }
+
+  /** The first column that all rows above have filled, and this one has not; -1 for none. */
+  #gapIn(cells: readonly string[]): number {
+    return this.#columns.findIndex(({ filled }, at) => filled === this.#rows && !cells[at]);
   }
 
   #asLastRow({ number, value, cells = [] }: Row): Finding | undefined {
     const total = this.#columns.find((column) => isSum(amountIn(value, column), column.sum));
     if (total === undefined) return undefined;
-    const gap = this.#columns.findIndex(({ filled }, at) => filled === this.#rows && !cells[at]);
+    const gap = this.#gapIn(cells);
     if (total.summed + Number(gap === 0) < SUMMED_MIN) return undefined;
     // A complete row with a number that is no sum, such as its id or its price, is one like the others.
     const isOther = (column: SummedColumn, amount = amountIn(value, column)): boolean =>
@@ -71,7 +91,8 @@ export class Totals {
     this.#columns.forEach((column, at) => {
       const amount = amountIn(value, column);
       if (cells[at]) column.filled += 1;
-      if (amount !== 0) column.summed += 1;
+      column.summed += Number(amount !== 0);
+      column.inSubtotal += Number(amount !== 0);
       column.sum += amount;
       column.subtotal += amount;
     });

@@ -2,6 +2,7 @@ import { digest, hash } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { present } from "../../kernel/invariant.ts";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { KeyValue } from "../../key-value/key-value.ts";
 import { encodePut } from "../../key-value/plain-operations.ts";
 import { encodeRequest, type StoreRequest, type TransactionRequest } from "../../key-value/requests.ts";
@@ -9,12 +10,14 @@ import { decodeResult } from "../../key-value/results.ts";
 import { defaultParameters } from "../../parameters.ts";
 import { HotNodes } from "../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../state-tree/node-store.ts";
+import { DecodeError } from "../../wire/reader.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { TreeForm } from "../checkpoints/forms/tree-form.ts";
 import {
   ALL_EVENTS,
   decodeEventPage,
   decodeEventQuestion,
+  encodeEventQuestion,
   encodeEventRequest,
 } from "../state/events/event-questions.ts";
 import { createExecutionState, type ExecutionState } from "./execution-state.ts";
@@ -35,14 +38,14 @@ class Cluster {
   readonly #store = new KeyValue();
   readonly #form: TreeForm;
 
-  constructor(saved?: readonly Uint8Array[], restoredAt?: number) {
+  constructor(saved?: readonly Uint8Array[], restoredAt?: number, featureLevel = NEWEST_FEATURE_LEVEL) {
     this.state = createExecutionState({
       self: 0,
       hash,
       service: this.#store,
       replies: "proven",
       faults: FaultModel.hybrid(3),
-      parameters: defaultParameters(3, { eventsKept: 8 }),
+      parameters: defaultParameters(3, { eventsKept: 8, featureLevel }),
       clientPolicy: { type: "anyone", clientsMax: 10 },
       hostKeys: [digest("1"), digest("2"), digest("3")],
       epoch: { number: 0, slotsBefore: 9, administrators: { keys: [], threshold: 1 }, restoredAt },
@@ -134,6 +137,22 @@ test("the exported events stay readable through restores and restarts, and are d
   const revisions = Array.from({ length: 20 }, (_, i) => third.put(`key ${i}`));
   expect(third.watch(expired)).toHaveProperty("expired");
   expect(third.watch(revisions[18] as number)).toEqual(["key 19"]);
+});
+
+test("replicas confirm only the true number before the first event, and the older level knows no such question", () => {
+  const first = new Cluster();
+  first.put("a");
+  const restored = new Cluster(first.save(), NOW);
+  const request = encodeEventRequest({ filter: ALL_EVENTS, after: "origin" });
+  const [source] = restored.state.sources;
+  const question = present(source?.resolve(request), "a question");
+  const { last } = decodeEventQuestion(question);
+  expect([source?.answer(question), restored.watch(last)]).toEqual([NONE, ["", "a"]]);
+  for (const other of [last - 1, last + 1])
+    expect(source?.answer(encodeEventQuestion({ type: "origin", last: other }))).toBe("unknown");
+  const [older] = new Cluster(undefined, undefined, OLDEST_FEATURE_LEVEL).state.sources;
+  expect(() => older?.allows(digest("7"), request)).toThrow(DecodeError);
+  expect(() => older?.answer(question)).toThrow(DecodeError);
 });
 
 test("an export from before the store kept revisions gives no revision again, not even that of older keys", () => {
