@@ -5,6 +5,7 @@ import {
 } from "@destiny/client/cluster-description";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import { findJsonLoss } from "@destiny/core/kernel/json-loss";
+import { isPrivateUrl } from "@destiny/system/network/private-url";
 import { DestinyError } from "./errors.ts";
 
 /** The description that a text or an object has. Throws a {@link DestinyError} that calls it by `name`. */
@@ -30,15 +31,10 @@ function parseExactly(text: string): unknown {
 
 /** The description at an address. It is all that a client trusts, so nobody on the way may change it. */
 export async function fetchCluster(url: URL): Promise<ClusterDescription> {
-  const local = ["localhost", "127.0.0.1", "[::1]"].includes(url.hostname);
-  if (url.protocol !== "https:" && !local) {
-    throw new DestinyError(
-      "BAD_CONFIGURATION",
-      `${url} could be changed on its way, and a client trusts what it says: use https, or copy the file`,
-    );
-  }
+  checkPrivate(url);
   try {
     const response = await fetch(url);
+    if (response.redirected) checkPrivate(new URL(response.url));
     if (response.ok) return parseCluster(await response.text(), url.href);
     throw new DestinyError("BAD_CONFIGURATION", `${url} answers with status ${response.status}`);
   } catch (error) {
@@ -47,4 +43,12 @@ export async function fetchCluster(url: URL): Promise<ClusterDescription> {
       cause: error,
     });
   }
+}
+
+function checkPrivate(url: URL): void {
+  if (isPrivateUrl(url)) return;
+  throw new DestinyError(
+    "BAD_CONFIGURATION",
+    `${url} could be changed on its way, and a client trusts what it says: use https, or copy the file`,
+  );
 }

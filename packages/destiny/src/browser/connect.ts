@@ -7,6 +7,7 @@ import { mayLackHostKeys } from "@destiny/client/reads/unanimous/missing-host-ke
 import { checkDisclosure, type VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 import type { KeyOpener } from "@destiny/client/sealed/key-opener";
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
+import { isPrivateUrl } from "@destiny/system/network/private-url";
 import type { CommonOptions } from "../common-options.ts";
 import type { Connection } from "../connection.ts";
 import { DestinyError } from "../errors.ts";
@@ -134,15 +135,30 @@ function tokenOf(given: unknown): string {
 
 function addressesOf(gateways: ConnectOptions["gateways"] | undefined): readonly string[] {
   const list = typeof gateways === "string" ? [gateways] : (gateways ?? []);
-  if (list.length > 0) return list.map((gateway) => toUrl(gateway).href);
+  if (list.length > 0) return list.map(gatewayAddressOf);
   throw new DestinyError(
     "NO_CLUSTER",
     'through which gateway? Pass the HTTP address of a replica, as in { gateways: "http://localhost:7102" }',
   );
 }
 
+/**
+ * The absolute address of a gateway. Throws if calls and tokens would go to another machine in clear. A page that
+ * has itself come in clear may use its own host, because whoever could read its calls could also change the page.
+ */
+export function gatewayAddressOf(gateway: string): string {
+  const url = toUrl(gateway);
+  const { location } = globalThis as { readonly location?: URL };
+  const isPagesHost = location?.protocol === url.protocol && location.hostname === url.hostname;
+  if (isPrivateUrl(url) || isPagesHost) return url.href;
+  throw new DestinyError(
+    "BAD_CONFIGURATION",
+    `calls to the gateway ${url.origin} would travel in clear: serve it with TLS, and pass its https:// address`,
+  );
+}
+
 /** An address as the page would read it: relative to itself. */
-export function toUrl(address: string): URL {
+function toUrl(address: string): URL {
   const { location } = globalThis as { readonly location?: { readonly href: string } };
   if (URL.canParse(address, location?.href)) return new URL(address, location?.href);
   throw new DestinyError(

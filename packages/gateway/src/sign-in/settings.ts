@@ -3,7 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { USER_SIZES } from "@destiny/core/wire/clients/user-id";
 import { readJson } from "@destiny/system/files/read-json";
 import { readText } from "@destiny/system/files/read-text";
-import { isLoopback } from "@destiny/system/network/loopback";
+import { isPrivateUrl } from "@destiny/system/network/private-url";
 import { z } from "zod";
 import { knownUsersPath } from "./known-users.ts";
 import { proxyFor } from "./provider-fetch.ts";
@@ -144,7 +144,5 @@ function contradictionsIn({ pages, audience, roles, allowWithoutRole }: z.infer<
 }
 
 function isSafeAddress(text: string): boolean {
-  if (!URL.canParse(text) || /[?#]/.test(text)) return false;
-  const { protocol, hostname } = new URL(text);
-  return protocol === "https:" || (protocol === "http:" && isLoopback(hostname.replace(/^\[|\]$/g, "")));
+  return URL.canParse(text) && !/[?#]/.test(text) && isPrivateUrl(new URL(text));
 }

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import type { ConnectionOptions, SecureVersion, TLSSocket } from "node:tls";
 import { checkServerIdentity } from "node:tls";
 import { errorText } from "@destiny/core/kernel/thrown";
+import { isLoopback } from "@destiny/system/network/loopback";
 import pg from "pg";
 // @ts-expect-error The package has no types.
 import pgpass from "pgpass";
@@ -12,7 +13,7 @@ import { DatabaseError } from "./database.ts";
 import type { PostgresUrl, Server, UrlParameters } from "./postgres-url.ts";
 
 /** The options of TLS, or false for a connection in clear. */
-type Encryption = ConnectionOptions | false;
+export type Encryption = ConnectionOptions | false;
 
 /** The codes of lost connections, standbys, deadlocks, lacking resources, locks and shutdowns. */
 const TEMPORARY_CODES = /^(08|25006|40|53|55P03|57)/;
@@ -23,6 +24,8 @@ const NO_TLS = "N";
 const DISCONNECT_MILLIS = 2_000;
 const CERTIFICATE_ADVICE =
   "use a host that the server's certificate names, and give its authority with sslrootcert=FILE in the URL";
+const NO_TLS_ADVICE =
+  "turn on TLS at the server, or write sslmode=disable in the URL to send the password and all rows in clear";
 
 /** An error of the driver as the mirror reports it. */
 export function databaseErrorOf(error: unknown): DatabaseError {
@@ -95,9 +98,8 @@ async function attempt(
     const isUntrusted =
       ssl !== false && ssl.rejectUnauthorized && (client.connection.stream as TLSSocket).authorizationError;
     client.connection.stream.destroy();
-    const error = databaseErrorOf(
-      isUntrusted ? new Error(`${errorText(cause)}: ${CERTIFICATE_ADVICE}`) : cause,
-    );
+    const advice = isUntrusted ? CERTIFICATE_ADVICE : ssl !== false && !hasTls && NO_TLS_ADVICE;
+    const error = databaseErrorOf(advice ? new Error(`${errorText(cause)}: ${advice}`) : cause);
     return { error, hasTls, isRefused: !hasTls || Object(cause).code === NOT_AUTHORIZED };
   }
 }
@@ -145,10 +147,14 @@ async function connectBound(client: pg.Client): Promise<void> {
 }
 
 /** What libpq's `sslmode` tries first, and what it tries if the server does not accept that. */
-function encryptionsOf({ host, address }: Server, parameters: UrlParameters): [Encryption, Encryption?] {
+export function encryptionsOf(
+  { host, address }: Server,
+  parameters: UrlParameters,
+): [Encryption, Encryption?] {
   const { sslrootcert, sslnegotiation, sslmode } = parameters;
-  const mode =
-    sslmode ?? (sslrootcert === "system" || sslnegotiation === "direct" ? "verify-full" : "prefer");
+  // Deviation from libpq, whose default sends the password to whoever answers at another machine's address.
+  const mayPrefer = isLoopback(address) && sslrootcert !== "system" && sslnegotiation !== "direct";
+  const mode = sslmode ?? (mayPrefer ? "prefer" : "verify-full");
   if (mode === "disable" || address.startsWith("/")) return [false];
   const tls = optionsOf(host, mode, parameters);
   if (mode === "allow") return [false, tls];

@@ -6,6 +6,7 @@ import { ImportTarget } from "@destiny/gateway/etcd/import/import-target";
 import { readCertificates, readPrivateKey, toPem } from "@destiny/gateway/http/pem-files";
 import { readClientKey, readExposedClientId } from "@destiny/node/configuration/key-files";
 import { withEtcdStore } from "@destiny/node/process/gateway/open-etcd-store";
+import { isPrivateUrl } from "@destiny/system/network/private-url";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   type ClientOptions,
@@ -42,6 +43,7 @@ interface ImportOptions extends ClientOptions {
   readonly etcdCertfile?: string;
   readonly etcdKeyfile?: string;
   readonly etcdUser?: string;
+  readonly withoutTls?: true;
   readonly replace?: true;
   readonly accept?: readonly string[];
   readonly abandon?: true;
@@ -64,6 +66,10 @@ export function importEtcdCommand(): Command {
         "--etcd-user <name:password>",
         "a user who may read all keys; ETCDCTL_PASSWORD may have the password",
       ).env("ETCDCTL_USER"),
+    )
+    .option(
+      "--without-tls",
+      "allow http:// to another machine, where the password and all data travel in clear",
     )
     .option("--replace", "first delete all keys of the store")
     .addOption(
@@ -140,8 +146,12 @@ function userOf({ etcdUser }: ImportOptions): { name: string; password: string }
 
 function tlsOf(
   url: string,
-  { etcdCafile: ca, etcdCertfile: cert, etcdKeyfile: key }: ImportOptions,
+  { etcdCafile: ca, etcdCertfile: cert, etcdKeyfile: key, withoutTls }: ImportOptions,
 ): SecureContextOptions {
+  if (!(isPrivateUrl(new URL(url)) || withoutTls))
+    throw new UsageError(
+      `the password and all data would travel to and from ${url} in clear: use https://, or give --without-tls if the network encrypts`,
+    );
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError("give --etcd-certfile and --etcd-keyfile together");
   if ((ca ?? cert) !== undefined && !url.startsWith("https:"))

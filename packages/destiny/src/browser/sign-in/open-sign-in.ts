@@ -1,7 +1,7 @@
 import { fromHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "../../common-options.ts";
 import { DestinyError } from "../../errors.ts";
-import { type ClusterSource, connectWith, toUrl } from "../connect.ts";
+import { type ClusterSource, connectWith, gatewayAddressOf } from "../connect.ts";
 import { signWith } from "./page-key.ts";
 import { SharedSignIn } from "./shared-sign-in.ts";
 import type { SignIn } from "./types.ts";
@@ -27,7 +27,7 @@ export function openSignIn(source: ClusterSource, options: SignInOptions): SignI
     );
   }
   const { gateway, gateways = gateway, ...common } = options;
-  return new SharedSignIn(toUrl(gateway).href.replace(/\/*$/, "/"), (pageKey, user, opener) => {
+  return new SharedSignIn(gatewayAddressOf(gateway).replace(/\/*$/, "/"), (pageKey, user, opener) => {
     const key = { publicKey: fromHex(pageKey.id), sign: (message: Uint8Array) => signWith(pageKey, message) };
     return connectWith(source, { ...common, ...user, gateways, key }, opener);
   });
