@@ -30,7 +30,7 @@ export async function found(
   await programs.destiny([
     ...["init", "--dir", "cluster", "--replicas", String(MEMBERS.length), "--protocol", protocol],
     ...["--program", SERVICE, "--with", "founders.json", "--clients", "clients.txt", "--origin", origin],
-    ...["--auditor", "auditor.key", "--relay-only"],
+    ...["--auditor", "auditor.key"],
   ]);
   return MEMBERS.map((_, index) => {
     const settings = readFileSync(join(programs.folder, `cluster/replica-${index}/replica.json`), "utf8");

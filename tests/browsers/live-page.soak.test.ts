@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
+import { newClusterFolder } from "../support/clusters/cluster-folder.ts";
 import { type InvoicesCluster, withInvoices } from "../support/clusters/invoices-cluster.ts";
 import { Command, destiny } from "../support/command.ts";
 import invoices from "../support/services/invoices-service.ts";
@@ -24,7 +25,8 @@ let command: Command;
 let cluster: Up;
 
 async function up(...more: readonly string[]): Promise<void> {
-  command = new Command(["up", "--json", "--replicas", "3", "--protocol", "destiny", ...more]);
+  const flags = ["--replicas", "3", "--protocol", "destiny", "--no-relay-only", "--dir", newClusterFolder()];
+  command = new Command(["up", "--json", ...flags, ...more]);
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);
     return command.stdout.endsWith("}\n");

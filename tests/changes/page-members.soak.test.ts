@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
+import { newClusterFolder } from "../support/clusters/cluster-folder.ts";
 import { Command } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
@@ -7,7 +8,16 @@ import { until } from "../support/until.ts";
 const PATIENCE = { timeout: 90_000 };
 
 test("the live page replaces a dead replica, adds and removes one, and shows a refusal", async () => {
-  const up = new Command(["up", "--json", "--replicas", "3", "--protocol", "destiny"]);
+  const up = new Command([
+    "up",
+    "--json",
+    "--dir",
+    newClusterFolder(),
+    "--replicas",
+    "3",
+    "--protocol",
+    "destiny",
+  ]);
   onTestFinished(async () => void (await up.interrupt()));
   const browser = await openBrowser();
   onTestFinished(() => browser.close());

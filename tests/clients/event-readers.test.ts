@@ -39,6 +39,7 @@ beforeAll(async () => {
   writeFileSync(program, SOURCE);
   cluster = await startCluster({
     program,
+    relayOnly: false,
     names: { bank: ["old"] },
     clients: ["alice", "old", "other", "new"],
   });

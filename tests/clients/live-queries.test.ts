@@ -19,6 +19,7 @@ let cluster: TestCluster;
 
 beforeAll(async () => {
   cluster = await startCluster({
+    relayOnly: false,
     program: new URL("../support/services/scores-service.ts", import.meta.url),
     anyone: true,
   });

@@ -152,7 +152,6 @@ test("a gateway with a listed key opens only for those who may use that key", as
   copyFileSync(join(directory, "sealing/acme.key"), sealingKey);
   const keys = ["--key", cluster.keyFile("acme"), "--sealing-key", sealingKey];
   const flags = ["--dir", directory, ...keys, "--origin", "https://app.example.org"];
-  expect((await destiny("gateway", ...flags)).stderr).toContain("could open your sealed values");
   const token = "t".repeat(32);
   writeFileSync(join(directory, "token"), token, { mode: 0o600 });
   const gateway = await startGateway(...flags, "--token-file", join(directory, "token"));

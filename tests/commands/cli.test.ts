@@ -1,7 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { once } from "node:events";
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -167,29 +165,10 @@ test("a command whose reader closes the output ends quietly, and completes its f
   expect(await command.end()).toMatchObject({ code: 0, stderr: "" });
   expect(existsSync(join(one, "replica-2/signer/signer.json"))).toBe(true);
 
-  const temporary = mkdtempSync(join(folder, "tmp-"));
-  const { TMPDIR: before } = process.env;
-  process.env["TMPDIR"] = temporary;
-  const up = new Command(["up", "--replicas", "3", "--protocol", "destiny"]);
-  if (before === undefined) delete process.env["TMPDIR"];
-  else process.env["TMPDIR"] = before;
+  const up = new Command(["up", "--dir", one]);
   up.child.stdout?.destroy();
   up.child.stderr?.destroy();
   expect((await up.end()).code).toBe(0);
-  expect(readdirSync(temporary)).toEqual([]);
-});
-
-test("up names a port that is taken, and cites no log in a deleted folder", { tags: ["soak"] }, async () => {
-  // The cluster also takes the ports around this one, which are free only in the test's own range.
-  const port = Number.parseInt(process.env["DESTINY_PORT_RANGE"] ?? "", 10) + 10;
-  const other = createServer().listen(port, "127.0.0.1");
-  await once(other, "listening");
-  const up = await destiny("up", "--replicas", "3", "--protocol", "destiny", "--http", String(port));
-  other.close();
-  expect(up.code).toBe(2);
-  expect(up.stderr).toMatch(
-    / cannot listen on .* \(EADDRINUSE\): give another --http.* \(--keep keeps the logs\)\n$/,
-  );
 });
 
 test.each([

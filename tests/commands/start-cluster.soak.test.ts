@@ -89,7 +89,7 @@ test("one call starts a service for listed clients, status needs only client.jso
 });
 
 test("users need no set-up, and every kind of call needs its role", async () => {
-  await using cluster = await startCluster({ program: DESK_FILE });
+  await using cluster = await startCluster({ program: DESK_FILE, relayOnly: false });
   const [before, promoted] = await Promise.all([
     cluster.user("ann"),
     cluster.user("ann", { roles: ["clerk", "other"] }),

@@ -7,15 +7,19 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { createClientKey } from "@destiny/node/configuration/key-files";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
-import { afterEach, beforeEach, expect, test } from "vitest";
+import { afterEach, beforeEach, expect, onTestFinished, test } from "vitest";
 import { Command, destiny } from "../support/command.ts";
 import { processesWith } from "../support/processes.ts";
+import { NOTES_FILE } from "../support/services/notes-service.ts";
+import { Program, run } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 
 interface Up {
   readonly directory: string;
   readonly replicas: readonly { readonly id: number; readonly http: string; readonly pid: number }[];
 }
+
+const ENTRY = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
 
 let folder: string;
 const running: Command[] = [];
@@ -46,8 +50,7 @@ function ledger(name: string): string {
 
 /** What a command writes to a pipe. */
 async function bytesOf(...args: readonly string[]): Promise<Buffer> {
-  const entry = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
-  const { stdout } = await promisify(execFile)(process.execPath, [entry, ...args], { encoding: "buffer" });
+  const { stdout } = await promisify(execFile)(process.execPath, [ENTRY, ...args], { encoding: "buffer" });
   return stdout;
 }
 
@@ -60,7 +63,7 @@ async function ctrlC(command: Command): Promise<void> {
 
 test("up serves by every gateway and by the client, and the same folder again keeps what was written", async () => {
   const dir = join(folder, "cluster");
-  const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny", "--dir", dir);
+  const { command, cluster } = await up("-n", "3", "--protocol", "destiny", "--no-relay-only", "--dir", dir);
   expect(cluster.directory).toBe(dir);
   const [first, second, third] = cluster.replicas.map(({ http }) => http);
   expect((await fetch(`${first}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
@@ -111,18 +114,42 @@ test("up serves by every gateway and by the client, and the same folder again ke
   await ctrlC(again.command);
 });
 
-test("up reports a replica that dies, goes on with the others, and deletes its temporary folder at the end", async () => {
-  const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny");
-  process.kill(cluster.replicas[2]?.pid ?? 0, "SIGKILL");
-  await until("it is told", () => command.stderr.includes("REPLICA 2 IS DOWN"));
-  const gateway = cluster.replicas[0]?.http;
-  expect((await fetch(`${gateway}/kv/a`, { method: "PUT", body: "1" })).ok).toBe(true);
-  const { code } = await command.interrupt();
-  running.splice(0);
-  expect(code).toBe(0);
-  expect(() => readdirSync(cluster.directory)).toThrow("ENOENT");
-  await until("no process is left", () => processesWith(cluster.directory).length === 0);
-});
+test("up without --dir keeps its data, prints working curl lines, and goes on when a replica dies", async () => {
+  const port = Number.parseInt(process.env["DESTINY_PORT_RANGE"] ?? "", 10) + 10;
+  const line = [process.execPath, ENTRY, "up", "--http", String(port)];
+  const started = async (): Promise<Program> => {
+    const program = new Program(folder, line);
+    onTestFinished(() => void program.child.kill("SIGKILL"));
+    await until(
+      "it serves",
+      () => program.output.includes("#key=") || program.child.exitCode !== null,
+      150_000,
+    );
+    return program;
+  };
+  const refusal = (...flags: string[]) => new Program(folder, [...line, ...flags]).end().catch(String);
+  const first = await started();
+  expect(first.output).toContain(`the data stays in ${join(folder, "destiny-cluster")}\n`);
+  const [put = "", get = ""] = first.output.match(/(?<=^ {2})curl .*/gm) ?? [];
+  expect((await fetch(`http://127.0.0.1:${port}/kv/a`)).status).toBe(401);
+  expect((await fetch(`http://127.0.0.1:${port}/epochs`)).status).toBe(200);
+  expect(await refusal()).toContain("runs already");
+
+  process.kill(Number(/^ 2 .* (\d+)$/m.exec(first.output)?.[1]), "SIGKILL");
+  await until("it is told", () => first.output.includes("REPLICA 2 IS DOWN"));
+  await run(folder, "sh", "-c", `${put} --silent --fail`);
+  first.child.kill("SIGINT");
+  await first.end();
+  expect(await refusal("--replicas", "7")).toContain("was made with --replicas 4");
+  expect(await refusal("--program", NOTES_FILE)).toMatch(/runs the service .* has notes.*a new --dir/);
+  expect(await run(folder, "sh", "-c", "git init -q && git status --short")).toBe("");
+
+  const second = await started();
+  expect(second.output).toContain("continuing with the data in");
+  expect(await run(folder, "sh", "-c", `${get} --silent`)).toBe("1");
+  second.child.kill("SIGINT");
+  await second.end();
+}, 400_000);
 
 test("up runs a service of one's own, and one Ctrl-C that comes twice, from the terminal and from npm, stops it cleanly", async () => {
   const dir = join(folder, "cluster");
@@ -133,8 +160,7 @@ test("up runs a service of one's own, and one Ctrl-C that comes twice, from the 
   writeFileSync(founders, JSON.stringify({ issuer: createClientKey(key) }));
   const service = ["--program", ledger("service.js"), "--with", founders, "--clients", key, ...others];
   const { command, cluster } = await up("--replicas", "3", "--protocol", "destiny", "--dir", dir, ...service);
-  const run = promisify(execFile);
-  const { stdout } = await run(process.execPath, [ledger("client.js"), dir, key, ...others]);
+  const stdout = await run(folder, process.execPath, ledger("client.js"), dir, key, ...others);
   expect(stdout).toContain("bob has 30");
   command.child.kill("SIGINT");
   await ctrlC(command);

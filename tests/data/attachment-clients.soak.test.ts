@@ -35,6 +35,7 @@ const fetched = async (url: string): Promise<Buffer> => Buffer.from(await (await
 
 beforeAll(async () => {
   cluster = await startCluster({
+    relayOnly: false,
     program: new URL("../support/services/folder-service.ts", import.meta.url),
     names: { acme: ["ann"], globex: ["gus"], rival: ["rex"] },
   });

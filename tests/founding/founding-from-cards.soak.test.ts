@@ -40,7 +40,9 @@ async function found(name: string, { n, keys, assemble = [], both = [] }: Foundi
   const fingerprints: string[] = [];
   for (const [i, dir] of own.entries()) {
     const options = ["--host", "127.0.0.1", "--founding", "--admin", ids[i % 2] ?? "", ...keys, "--json"];
-    fingerprints.push(JSON.parse(await done("keys", "--dir", dir, ...options)).fingerprint);
+    fingerprints.push(
+      JSON.parse(await done("keys", "--dir", dir, "--no-relay-only", ...options)).fingerprint,
+    );
   }
   const cards = own.map((dir) => join(dir, "member.json"));
   const { identity } = JSON.parse(

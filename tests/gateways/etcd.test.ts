@@ -203,19 +203,38 @@ test("the gateway is the only member, has a status, and needs the token", async 
 });
 
 test.runIf(process.platform === "linux")(
-  "the member has a second gateway's URL while that runs",
+  "the member has a second gateway's URL while that runs, unless a token would go there in clear",
   async () => {
     const cwd = cluster.local.directory;
-    const address = await freeAddress();
-    const { command } = await startGateway(
-      ...["--dir", cwd, "--key", `${cwd}/org.key`, "--token-file", `${cwd}/token`, "--etcd", address],
-    );
-    children.push(command.child);
-    const urls = async (): Promise<unknown> => (await client.cluster.memberList({})).members[0]?.clientURLs;
-    expect(await urls()).toEqual([`http://${endpoint}`, `http://${address}`]);
-    command.child.kill("SIGKILL");
-    await command.end();
-    expect(await urls()).toEqual([`http://${endpoint}`]);
+    const startAt = async (...access: string[]) => {
+      const address = await freeAddress();
+      const { command } = await startGateway(
+        "--dir",
+        cwd,
+        "--key",
+        `${cwd}/org.key`,
+        "--etcd",
+        address,
+        ...access,
+      );
+      children.push(command.child);
+      return { command, url: `http://${address}` };
+    };
+    const urlsAt = async (url: string): Promise<unknown> => {
+      const response = await fetch(`${url}/v3/cluster/member/list`, { method: "POST", body: "{}" });
+      return JSON.parse(await response.text()).members[0].clientURLs;
+    };
+    const guarded = await startAt("--token-file", `${cwd}/token`);
+    expect(await urlsAt(guarded.url)).toEqual([guarded.url]);
+    guarded.command.child.kill("SIGKILL");
+
+    const one = await startAt();
+    const other = await startAt();
+    expect(await urlsAt(one.url)).toEqual([one.url, other.url]);
+    other.command.child.kill("SIGKILL");
+    await other.command.end();
+    expect(await urlsAt(one.url)).toEqual([one.url]);
+    one.command.child.kill("SIGKILL");
   },
 );
 

@@ -32,16 +32,18 @@ const replicaUrl = (): string =>
 beforeAll(async () => {
   cluster = await TestCluster.make({
     replicas: 3,
+    relayOnly: true,
     module: NOTES_FILE,
     service: { name: "notes", version: "3" },
   });
   caller = createClientKey(pathOf("org.key"));
   writeFileSync(pathOf("token"), `${TOKEN}\r\n`);
-  const settings = pathOf("replica-0/replica.json");
-  writeFileSync(
-    settings,
-    JSON.stringify({ ...JSON.parse(readFileSync(settings, "utf8")), tokenFile: "../token" }),
-  );
+  // Replica 1 keeps the settings of a new cluster, and replica 2 has those that version 0.9.0 has written.
+  const changes = [{ tokenFile: "../token", relayOnly: undefined }, {}, { format: 1, relayOnly: undefined }];
+  for (const [id, change] of changes.entries()) {
+    const file = pathOf(`replica-${id}/replica.json`);
+    writeFileSync(file, JSON.stringify({ ...JSON.parse(readFileSync(file, "utf8")), ...change }));
+  }
   gateway = await start();
 });
 
@@ -157,6 +159,25 @@ test.each([
   expect.unreachable("the stream has ended");
 });
 
+test("without flags, a replica only relays, and a gateway demands a token that pages do not need", async () => {
+  const relaying = urlOf(present(cluster.local.genesis.replicas[1]?.http ?? undefined, "an address"));
+  expect(await post(`${relaying}/call/all`)).toMatchObject({ body: { error: { code: "relay-only" } } });
+  const statuses = await cluster.statuses();
+  const open = statuses.filter(({ isHttpOpen }) => isHttpOpen).map(({ replica }) => replica);
+  expect(open).toEqual([2]);
+
+  const command = new Command(["gateway", ...flags(), "--listen", "127.0.0.1:0"]);
+  onTestFinished(() => void command.child.kill("SIGKILL"));
+  await until("the gateway names its token", () => command.stdout.includes(pathOf("org.key.token")));
+  const url = /http:\S+/.exec(command.stdout)?.[0] ?? "";
+  await untilReady({ command, url });
+  const Authorization = `Bearer ${readFileSync(pathOf("org.key.token"), "utf8").trim()}`;
+  expect((await fetch(`${url}/call/all`, { method: "POST" })).status).toBe(401);
+  expect((await post(`${url}/call/all`, undefined, { Authorization })).status).toBe(200);
+  const epochsAt = async (at: string): Promise<number> => (await fetch(`${at}/epochs`)).status;
+  expect(await Promise.all([relaying, url, gateway.url].map(epochsAt))).toEqual([200, 200, 401]);
+});
+
 test("two gateways with one key file execute simultaneous repeats once", async () => {
   const second = await startGateway(...flags());
   onTestFinished(() => void second.command.child.kill("SIGKILL"));
@@ -248,7 +269,7 @@ test("a stop ends the open streams, and the process ends with status 0", async (
   expect(await stopped).toMatchObject({ code: 0 });
 });
 
-test("the gateway serves other machines only with a token, or if it is told to", async () => {
+test("the gateway serves other machines only with TLS, or if it is told to", async () => {
   const { code, stderr } = await destiny("gateway", ...flags(), "--listen", "0.0.0.0:0");
-  expect([code, stderr]).toEqual([2, expect.stringContaining("--token-file FILE, or --without-token")]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining("--key-file, or --without-tls")]);
 });

@@ -13,6 +13,7 @@ import { destiny } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
 const MANUAL = readFileSync(new URL("../../docs/deployment.md", import.meta.url), "utf8");
+const TOKEN = "0123456789abcdef".repeat(4);
 const SETTINGS = MANUAL.split("```json\n")[1]?.split("```")[0] ?? "";
 const NGINX = readFileSync(new URL("../../deploy/nginx/destiny.conf", import.meta.url), "utf8");
 const MODULE = new URL("../../packages/destiny/dist/browser.js", import.meta.url);
@@ -37,15 +38,16 @@ function adapted(text: string, changes: Readonly<Record<string, string>> = {}): 
 }
 
 function startProxy(trustedNetwork: string, changes = {}): Promise<Nginx> {
-  return startNginx(NAME, (port, folder) =>
-    adapted(NGINX, {
+  return startNginx(NAME, (port, folder) => {
+    writeFileSync(join(folder, "replica.token"), `~^/destiny/ "Bearer ${TOKEN}";\n`);
+    return adapted(NGINX, {
       "127.0.0.1:7102": `127.0.0.1:${cluster.local.genesis.replicas[0]?.http?.port}`,
       "listen 443": `listen 127.0.0.1:${port}`,
       "/etc/nginx/destiny": folder,
       "10.0.0.0/8": trustedNetwork,
       ...changes,
-    }),
-  );
+    });
+  });
 }
 
 async function ask(path: string, options: RequestOptions = {}, body = "", proxy = nginx) {
@@ -70,7 +72,8 @@ beforeAll(async () => {
   cluster = await TestCluster.make({ protocol: "destiny", replicas: 3 });
   const file = join(cluster.local.replicaDirectory(0), "replica.json");
   const settings = { ...JSON.parse(readFileSync(file, "utf8")), ...JSON.parse(adapted(SETTINGS)) };
-  writeFileSync(file, JSON.stringify({ ...settings, relayOnly: false }));
+  writeFileSync(join(cluster.local.replicaDirectory(0), "token"), TOKEN);
+  writeFileSync(file, JSON.stringify({ ...settings, relayOnly: undefined, tokenFile: "token" }));
   await cluster.local.start();
   nginx = await startProxy("127.0.0.1");
 });

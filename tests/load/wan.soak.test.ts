@@ -38,7 +38,8 @@ test("bench --wan delays replicas and clients by the table", async () => {
 
 test("up --wan shows the regions, delays the gateways' commands, and leaves the cluster's settings alone", async () => {
   const dir = join(FOLDER, "cluster");
-  expect((await destiny("init", "--replicas", "3", "--protocol", "destiny", "--dir", dir)).code).toBe(0);
+  const flags = ["--replicas", "3", "--protocol", "destiny", "--no-relay-only"];
+  expect((await destiny("init", ...flags, "--dir", dir)).code).toBe(0);
   const files = ["genesis.json", "client.json", "replica-1/genesis.json", "replica-1/replica.json"];
   const settings = (): string[] => files.map((file) => readFileSync(join(dir, file), "utf8"));
   const before = settings();

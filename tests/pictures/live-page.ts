@@ -1,8 +1,9 @@
 // Makes docs/images/live-page.png: the page of a cluster under load, some seconds after the replica that ordered was killed.
-import { mkdirSync } from "node:fs";
+import { mkdirSync, rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { fileURLToPath } from "node:url";
 import { openBrowser } from "../support/browsers/browser.ts";
+import { newClusterFolder } from "../support/clusters/cluster-folder.ts";
 import { Command } from "../support/command.ts";
 import { pause, until } from "../support/until.ts";
 
@@ -12,7 +13,8 @@ const VIEW = { width: 1200, height: 784 };
 const BEFORE_MILLIS = 16_000;
 const AFTER_MILLIS = 10_000;
 
-const command = new Command(["up", "--json"]);
+const folder = newClusterFolder();
+const command = new Command(["up", "--dir", folder, "--json"]);
 try {
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);
@@ -33,4 +35,5 @@ try {
   }
 } finally {
   await command.interrupt();
+  rmSync(dirname(folder), { recursive: true });
 }

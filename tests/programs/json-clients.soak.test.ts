@@ -72,14 +72,20 @@ test("Patroni keeps its leader while a replica and a gateway are killed, and fai
   const tokenFile = join(cluster.local.directory, "token");
   writeFileSync(tokenFile, TOKEN);
   const hosts = [await freeAddress(), await freeAddress()] as const;
-  const gateway = await serveEtcd(cluster, hosts[0], "--token-file", tokenFile);
+  const flags = [
+    "--token-file",
+    tokenFile,
+    "--advertise-client-urls",
+    hosts.map((at) => `http://${at}`).join(),
+  ];
+  const gateway = await serveEtcd(cluster, hosts[0], ...flags);
   const ann = await startPatroni("ann", hosts, true);
   await until("ann leads", () => ann.output.includes("the leader with the lock"), HANG_MILLIS);
   await ann.sql("create table marks as select 1 as mark");
   const bob = await startPatroni("bob", hosts, false);
   await untilAnswer(bob, "select sum(mark) from marks", "1");
   // The second gateway starts only now, so both servers use the one that is killed.
-  await serveEtcd(cluster, hosts[1], "--token-file", tokenFile);
+  await serveEtcd(cluster, hosts[1], ...flags);
   const leaderKey = async (): Promise<unknown> => {
     const body = JSON.stringify({ key: btoa("/service/test/leader") });
     const response = await fetch(`http://${hosts[1]}/v3/kv/range`, {

@@ -20,6 +20,7 @@ async function start(): Promise<{ dir: string; urls: string[] }> {
   const dir = join(folder, "cluster");
   const up = new Command([
     "up",
+    "--no-relay-only",
     "--dir",
     dir,
     "--replicas",

@@ -13,6 +13,7 @@ test("destiny up shows a service's output and errors once, and a restarted repli
   const directory = mkdtempSync(join(tmpdir(), "destiny-output-"));
   const up = new Command([
     "up",
+    "--no-relay-only",
     "-n",
     "3",
     "--protocol",

@@ -27,6 +27,7 @@ test("after an edit of an index's constant, a replica refuses to start, and dest
   const underUp = async (use: (gateways: string[]) => Promise<unknown>): Promise<void> => {
     const up = new Command([
       "up",
+      "--no-relay-only",
       "-n",
       "3",
       "--protocol",

@@ -67,6 +67,7 @@ async function start(...flags: string[]): Promise<void> {
   const program = join(folder, "service.ts");
   up = new Command([
     "up",
+    "--no-relay-only",
     "-n",
     "3",
     "--protocol",

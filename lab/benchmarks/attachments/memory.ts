@@ -81,7 +81,7 @@ async function ask(url: string, request?: RequestInit): Promise<Buffer> {
 }
 
 async function startGateway(): Promise<{ pid: number; url: string }> {
-  const line = `gateway --dir cluster --key ${KEY} --sealing-key ${SEALING_KEY} --listen 127.0.0.1:0`;
+  const line = `gateway --dir cluster --key ${KEY} --sealing-key ${SEALING_KEY} --without-token --listen 127.0.0.1:0`;
   const child = spawn(process.execPath, [MAIN, ...line.split(" ")], { stdio: ["ignore", "pipe", "ignore"] });
   process.once("exit", () => child.kill("SIGKILL"));
   const url = /http:\S+/.exec(

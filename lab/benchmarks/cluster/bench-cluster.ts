@@ -166,7 +166,7 @@ export class BenchCluster {
     if (hasExternalSigners) await this.#foundWithSigners(protocol, admission);
     else
       await this.#run(
-        `init --protocol ${protocol} --replicas ${replicas} --dir cluster${limits}`,
+        `init --protocol ${protocol} --replicas ${replicas} --dir cluster --no-relay-only${limits}`,
         ...service,
         ...admission,
         ...initOptions,
@@ -191,7 +191,7 @@ export class BenchCluster {
     const etcd = `${HOST}:${port + 1}`;
     await this.#run("key new gateway.key");
     const pid = await this.#serve(
-      `gateway --dir cluster --key gateway.key --coordinator 0 --listen ${address} --etcd ${etcd}`,
+      `gateway --dir cluster --key gateway.key --without-token --coordinator 0 --listen ${address} --etcd ${etcd}`,
       this.#nodeOptions,
     );
     this.gatewayPid = pid;
@@ -205,7 +205,7 @@ export class BenchCluster {
     for (const id of this.#ids) {
       const port = (first?.reached.mesh.port ?? 0) + id * PORTS_EACH;
       await this.#run(`signer new --dir signer-${id} --address ${HOST}:${port + PORTS_EACH - 1}`);
-      const keys = `keys --founding --dir replica-${id} --protocol ${protocol} --admin ${admin}`;
+      const keys = `keys --founding --dir replica-${id} --protocol ${protocol} --admin ${admin} --no-relay-only`;
       await this.#run(`${keys} --host ${HOST} --base-port ${port} --signer signer-${id}/signer-card.json`);
     }
     await this.#run(

@@ -68,7 +68,9 @@ async function startProtocol(protocol: string, hosts: Hosts): Promise<System> {
       await outputOf(destiny("key new gateway.key"));
       hosts.start(
         null,
-        destiny(`gateway --dir cluster --key gateway.key --listen ${GATEWAY_HTTP} --etcd ${GATEWAY}`),
+        destiny(
+          `gateway --dir cluster --key gateway.key --without-token --listen ${GATEWAY_HTTP} --etcd ${GATEWAY}`,
+        ),
       );
       await started(hosts, async () => (await fetch(`http://${GATEWAY_HTTP}/readyz`)).ok);
       return GATEWAY;

@@ -72,10 +72,14 @@ export function helpText(service: ServiceFacts, { isStandalone, token, tls, hasS
   const caller = `The caller of every command sent here is the gateway's ${isStandalone ? "key" : "own key, not yours"}: ${service.caller}`;
   return `Destiny: ${what}. This is ${isStandalone ? "destiny" : "one replica's"} gateway. GET /openapi.json describes its routes for data.
 
-${tls ? routes.replaceAll("http://ADDRESS", "https://ADDRESS") : routes}
+${routes.replaceAll("http://ADDRESS", curlTarget({ token, tls }))}
 ${isStandalone ? STANDALONE_HELP : REPLICA_HELP}
 ${hasSignIn ? SIGN_IN_HELP : `${access}\n${caller}`}
 `;
+}
+
+function curlTarget({ token, tls }: Pick<Traits, "token" | "tls">): string {
+  return `${token ? "--oauth2-bearer TOKEN " : ""}${tls ? "https" : "http"}://ADDRESS`;
 }
 
 function formatServiceName({ name, version }: ServiceFacts): string {

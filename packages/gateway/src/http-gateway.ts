@@ -47,6 +47,8 @@ export interface GatewayOptions extends HostOptions {
   readonly setting: "listen.http" | "listen.status" | "--listen" | "--listen-metrics-urls";
   /** The token that requests for data must have. */
   readonly token?: BearerToken | undefined;
+  /** Whether a request for data passes without the token. */
+  readonly needsNoToken?: ((request: IncomingMessage) => boolean) | undefined;
   /** The addresses and networks of the proxies whose `X-Forwarded-For` names the caller. */
   readonly trustedProxies?: readonly string[] | undefined;
   /** With this, the port serves only HTTPS. */
@@ -222,9 +224,14 @@ export class HttpGateway {
     this.#endWithToken(response.req, response);
   }
 
+  #tokenFor(request: IncomingMessage): BearerToken | undefined {
+    const { token, needsNoToken } = this.#options;
+    return token === undefined || needsNoToken?.(request) ? undefined : token;
+  }
+
   /** Destroys a stream when the token of its request is no longer accepted. */
   #endWithToken(request: IncomingMessage, stream: Writable): void {
-    const { token } = this.#options;
+    const token = this.#tokenFor(request);
     if (token === undefined || !touchesData(request)) return;
     stream.once(
       "close",
@@ -276,7 +283,7 @@ export class HttpGateway {
     const isData = touchesData(request);
     if (isData) {
       this.#crossOrigin.check(request);
-      this.#options.token?.check(request.headers.authorization);
+      this.#tokenFor(request)?.check(request.headers.authorization);
     }
     refuseConditions(request, this.#options.takesEntityTags?.(request));
     return (isData ? this.#dataLoad : this.#otherLoad).admit(request, addressOf(request));

@@ -12,9 +12,16 @@ export interface PageBackend {
   readonly epochs: FetchedEpochs;
 }
 
+/** Whether a request is for the routes that `destiny/browser` uses, which do nothing with the gateway's key. */
+export function isForPages(request: IncomingMessage): boolean {
+  const path = pathOf(request);
+  return path === EPOCHS_PATH || isRelayPath(path);
+}
+
 /** Answers the routes of `destiny gateway` that `destiny/browser` uses. Returns undefined for other paths. */
 export function pageRoute(request: IncomingMessage, backend: PageBackend): Promise<Answer> | undefined {
-  const path = pathOf(request);
-  if (path === EPOCHS_PATH) return fetchedEpochsRoute(request, backend.epochs);
-  return isRelayPath(path) ? relayRoute(request, backend.relays) : undefined;
+  if (!isForPages(request)) return undefined;
+  return pathOf(request) === EPOCHS_PATH
+    ? fetchedEpochsRoute(request, backend.epochs)
+    : relayRoute(request, backend.relays);
 }

@@ -45,7 +45,7 @@ export async function relayOnlyRoute(request: IncomingMessage, context: ReplicaC
   throw new HttpError(
     403,
     "relay-only",
-    'This gateway only relays calls that clients have signed ("relayOnly" in replica.json). Use your own key, with the library or with destiny gateway.',
+    'This gateway only relays calls that clients have signed. Use your own key, with the library or destiny gateway. For plain HTTP here, replace "relayOnly" in replica.json with "tokenFile", or in a test pass relayOnly: false to startCluster.',
   );
 }
 

@@ -26,7 +26,7 @@ export function CallForm({ service, mayCall, user, follow }: CallProps): JSX.Ele
       </h2>
       {call === undefined && <p class="hint">This service does not name its commands and queries.</p>}
       {call !== undefined && !mayCall && (
-        <p class="hint">To call the service here, open the address that destiny up has printed.</p>
+        <p class="hint">Calls need a key: use destiny call, or the address that destiny up has printed.</p>
       )}
       {call !== undefined && mayCall && (
         <>

@@ -45,7 +45,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
   const statuses = replicas.map(({ status }) => status);
   const view = clusterView({ cluster, statuses, processes: local?.processes ?? null, at });
   const series = seriesOf(replicas, { at, n: view.replicas.length });
-  const hasAccess = local === null || key !== null;
+  const hasAccess = local === null ? statuses.some(({ isHttpOpen }) => isHttpOpen) : key !== null;
   const mayWrite = cluster.keyValue && hasAccess;
   const service = useService(!cluster.keyValue);
   const data = <Data isLocal={local !== null} />;
@@ -124,7 +124,7 @@ function OwnService({ service, mayCall, user, follow }: OwnServiceProps): JSX.El
   return (
     <div class="service">
       <CallForm key={service.version} service={service} mayCall={mayCall} user={user} follow={follow} />
-      <Events />
+      {mayCall && <Events />}
     </div>
   );
 }

@@ -7,9 +7,16 @@ export interface GatewayProcess {
   readonly url: string;
 }
 
-/** Starts `destiny gateway` on a free port, and waits until it listens. The caller ends `command`. */
+/** The flags with which `destiny gateway` does not write a token of its own. */
+const ACCESS_FLAGS = /^--(token-file|trusted-ca-file|sign-in|without-token)/;
+
+/**
+ * Starts `destiny gateway` on a free port, and waits until it listens. Its callers need no token unless the
+ * arguments say so. The caller ends `command`.
+ */
 export async function startGateway(...args: readonly string[]): Promise<GatewayProcess> {
-  const command = new Command(["gateway", "--listen", "127.0.0.1:0", ...args]);
+  const access = args.some((arg) => ACCESS_FLAGS.test(arg)) ? [] : ["--without-token"];
+  const command = new Command(["gateway", "--listen", "127.0.0.1:0", ...access, ...args]);
   await until(
     "the gateway listens or ends",
     () => command.stdout.includes("\n") || command.child.exitCode !== null,

@@ -25,6 +25,8 @@ export async function withInvoices(use: (cluster: InvoicesCluster) => Promise<vo
   const up = new Command([
     "up",
     "--json",
+    "--dir",
+    join(folder, "cluster"),
     "-n",
     "3",
     "--protocol",

@@ -61,7 +61,8 @@ export class TestCluster {
     const { checkpointPeriod = 16, program, module: service, runtimeOptions = [], ...rest } = plan;
     const base =
       plan.protocol === undefined && plan.replicas === undefined ? defaultCluster() : SMALL_CLUSTER;
-    const full = { ...base, ...OPEN_CLUSTER, ...rest, parameters: { checkpointPeriod, ...plan.parameters } };
+    const parameters = { checkpointPeriod, ...plan.parameters };
+    const full = { ...base, ...OPEN_CLUSTER, relayOnly: false, ...rest, parameters };
     const temporary = new TemporaryCluster();
     const lost: string[] = [];
     const local = await temporary.found(full, {

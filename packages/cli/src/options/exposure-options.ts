@@ -1,8 +1,6 @@
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
-import { KEYLESS_ACCESS } from "@destiny/node/configuration/keyless-access";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { Option } from "commander";
-import { note } from "../output/print.ts";
 
 const EXPOSURES = ["loopback", "exposed", "off"];
 
@@ -18,23 +16,17 @@ export function statusOption(): Option {
     .default(undefined, "exposed; off on 127.0.0.1, where the gateways do");
 }
 
-/** `--relay-only`: the gateways do nothing with their own keys. */
+/** `--relay-only`: the gateways do nothing with their own keys, which is the default. */
 export function relayOnlyOption(): Option {
-  return new Option("--relay-only", "the HTTP gateways only relay calls that pages have signed");
+  return new Option("--relay-only", "the HTTP gateways only relay calls that pages have signed").hideHelp();
 }
 
 /** `--no-relay-only`. It must follow {@link relayOnlyOption}, so that the setting has no default. */
 export function noRelayOnlyOption(): Option {
-  return new Option("--no-relay-only", "the HTTP gateways also execute plain requests, with their own keys");
-}
-
-/** Warns if gateways were made for pages, and nobody has chosen whether they only relay. */
-export function warnOfKeylessAccess(options: {
-  readonly origin?: readonly string[];
-  readonly relayOnly?: boolean | undefined;
-}): void {
-  if (options.origin === undefined || options.relayOnly !== undefined) return;
-  note(`warning: ${KEYLESS_ACCESS}. Pages need only --relay-only, or "relayOnly": true in replica.json`);
+  return new Option(
+    "--no-relay-only",
+    "let whoever reaches an HTTP gateway read and write with its key, without a token",
+  );
 }
 
 /** The options of `init` and `keys` that say how a replica is reached. */

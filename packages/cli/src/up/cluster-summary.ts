@@ -1,8 +1,6 @@
 import { join } from "node:path";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { FILES } from "@destiny/node/configuration/replica-files";
-import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { describeSurvival } from "@destiny/node/genesis/survival";
@@ -14,6 +12,7 @@ import { shellWord } from "../output/command-name.ts";
 import { formatTable } from "../output/print.ts";
 import { printable } from "../output/user-text.ts";
 import { regionsOf } from "../wan/regions.ts";
+import { curlTargetsOf } from "./gateway-settings.ts";
 import { LOCAL_ADVICE } from "./local-advice.ts";
 
 /** Says whether the cluster goes on without a lost replica, and how to start that replica. */
@@ -110,18 +109,18 @@ export function tableOf(cluster: LocalCluster, page: string, placement?: Placeme
   ].join("\n");
 }
 
-function firstCallsOf({ directory, genesis, machines }: LocalCluster): string[] {
-  const urls = genesis.replicas.flatMap((replica) => {
-    const folder = machines.folderOf(replica);
-    const onlyRelays = folder !== undefined && readSettings(join(folder, FILES.settings)).relayOnly;
-    return replica.http === null || onlyRelays ? [] : urlOf(replica.http);
-  });
+function firstCallsOf(cluster: LocalCluster): string[] {
+  const { directory, genesis } = cluster;
+  const targets = curlTargetsOf(cluster);
+  const first = targets[0];
+  const last = targets.at(-1);
   if ((genesis.service ?? KEY_VALUE).name !== KEY_VALUE.name)
     return [
-      ...urls.slice(0, 1).map((url) => `  curl ${url}/`),
+      ...(first ? [`  ${first.curl} ${first.url}/call/NAME -d JSON`] : []),
       `  destiny call NAME JSON --dir ${shellWord(directory)}`,
       `  a client of yours, with ${join(directory, CLUSTER_FILES.client)}`,
     ];
-  if (urls.length === 0) return [`  destiny put a 1 --dir ${shellWord(directory)}`];
-  return [`  curl -X PUT ${urls[0]}/kv/a -d 1`, `  curl ${urls.at(-1)}/kv/a`];
+  if (first === undefined || last === undefined)
+    return ["put a 1", "get a"].map((call) => `  destiny ${call} --dir ${shellWord(directory)}`);
+  return [`  ${first.curl} -X PUT ${first.url}/kv/a -d 1`, `  ${last.curl} ${last.url}/kv/a`];
 }

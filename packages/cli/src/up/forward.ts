@@ -24,7 +24,7 @@ export function isForGateway({ url = "" }: IncomingMessage): boolean {
 
 /**
  * Passes a request to a gateway, and its response back. Rejects with an {@link HttpError} if no response has
- * begun. With the `folder` of the gateway's replica, a gateway that only relays serves the request too.
+ * begun. With the `folder` of the gateway's replica, the gateway needs no token, and serves the request even if it only relays.
  */
 export async function forward(
   request: IncomingMessage,

@@ -17,17 +17,16 @@ export function showReports(progress: Progress): LocalClusterOptions["onReport"]
 
 /**
  * Names a function that does not return, once for all replicas. `restart` is the command that starts the
- * cluster with the corrected files; undefined for a cluster that is not kept.
+ * cluster with the corrected files.
  */
-export function showStuck(progress: Progress, restart: string | undefined): LocalClusterOptions["onStuck"] {
-  const then = restart
-    ? `keep the data with: ${restart}`
-    : "start again. The data is lost, because the cluster has no --dir";
+export function showStuck(progress: Progress, restart: string): LocalClusterOptions["onStuck"] {
   let shownAt = Number.NEGATIVE_INFINITY;
   return (name) => {
     if (performance.now() - shownAt < SAME_STUCK_MILLIS) return;
     shownAt = performance.now();
     progress.line(`destiny: the function ${name} has not returned, and blocks calls and edits`);
-    progress.line(`  If it never returns: correct only that function, press Ctrl-C, and ${then}`);
+    progress.line(
+      `  If it never returns: correct only that function, press Ctrl-C, and keep the data with: ${restart}`,
+    );
   };
 }

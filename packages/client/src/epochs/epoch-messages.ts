@@ -53,6 +53,11 @@ export interface MachineReport {
    * members has confirmed.
    */
   readonly isStable: boolean;
+  /**
+   * Whether the machine's HTTP port serves data without a key or token. Absent if the machine runs no replica,
+   * and up to version 0.9.0.
+   */
+  readonly isHttpOpen?: boolean | undefined;
   /** The version of Destiny, and the highest feature level that it has. */
   readonly engine: { readonly version: string; readonly featureLevel: number };
   /** The versions of the service that the machine's program can run. */

@@ -14,6 +14,7 @@ function refuse(): never {
 const text = (value: unknown): string => (typeof value === "string" ? value : refuse());
 const sentence: ValueReader = (value) => text(value).slice(0, SENTENCE_LENGTH_MAX);
 const number: ValueReader = (value) => (typeof value === "number" ? value : refuse());
+const boolean: ValueReader = (value) => (typeof value === "boolean" ? value : refuse());
 const orNull =
   (read: ValueReader): ValueReader =>
   (value) =>
@@ -44,7 +45,8 @@ const report = objectOf({
   unready: orNull(sentence),
   failure: orNull(sentence),
   fetched: orNull(number),
-  isStable: (value) => (typeof value === "boolean" ? value : refuse()),
+  isStable: boolean,
+  isHttpOpen: (value) => (value === undefined ? value : boolean(value)),
   engine: objectOf({ version: sentence, featureLevel: number }),
   services: listOf(objectOf({ name: sentence, version: sentence })),
   programDigest: optionalDigest,

@@ -20,6 +20,7 @@ const NAMES: OptionNames<ClusterOptions> = {
   clients: true,
   anyone: true,
   names: true,
+  relayOnly: true,
 };
 
 /**
@@ -34,7 +35,10 @@ export async function planOf(options: ClusterOptions): Promise<Omit<ClusterPlan,
   const { replicas = fewestReplicas(protocol, 3) } = options;
   if (!Number.isInteger(replicas) || replicas < 1 || replicas > REPLICAS_MAX)
     throw badArgument(`the option replicas must be a whole number from 1 to ${REPLICAS_MAX}`);
-  return { protocol, replicas, ...clientsOf(options), ...(await serviceOf(options)) };
+  const { relayOnly } = options;
+  if (relayOnly !== undefined && typeof relayOnly !== "boolean")
+    throw badArgument("the option relayOnly must be true or false");
+  return { protocol, replicas, relayOnly, ...clientsOf(options), ...(await serviceOf(options)) };
 }
 
 function clientsOf({

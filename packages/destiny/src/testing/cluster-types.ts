@@ -18,6 +18,8 @@ export interface ClusterOptions {
   readonly clients?: readonly string[] | undefined;
   /** Whether the cluster admits every key, as with `destiny init --anyone`. */
   readonly anyone?: boolean | undefined;
+  /** With `false`, the gateways also execute plain HTTP requests, without a token. By default they only relay. */
+  readonly relayOnly?: boolean | undefined;
   /**
    * For each `context.callerName`, the clients that have it, such as `{ acme: ["alice", "bob"] }`. Other
    * clients have no name.

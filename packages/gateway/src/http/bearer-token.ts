@@ -68,7 +68,7 @@ export class BearerToken {
       : "A change of its token file takes effect within a second.";
     const message = isBearer
       ? `This gateway does not accept the bearer token. ${advice}`
-      : "This gateway demands a token: send the header Authorization: Bearer TOKEN.";
+      : "This gateway demands a token: send the header Authorization: Bearer TOKEN. Its operator has the token in a file, by default KEY.token or the cluster's file token.";
     throw new HttpError(401, "unauthorized", message, { "WWW-Authenticate": "Bearer" });
   }
 

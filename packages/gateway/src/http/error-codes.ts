@@ -67,7 +67,7 @@ export type GatewayErrorCode =
   | "unauthorized"
   /** A browser asks for a page of another site. List the site in `origins` in `replica.json`. */
   | "origin"
-  /** The gateway has `relayOnly` in `replica.json`. Use your own key, with the library or `destiny gateway`. */
+  /** The replica's gateway has no token, or has `relayOnly`. Use your own key, with the library or `destiny gateway`. */
   | "relay-only"
   /** The cluster does not admit this gateway's key. */
   | "not-admitted"

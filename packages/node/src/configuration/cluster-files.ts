@@ -4,6 +4,7 @@ export const CLUSTER_FILES = {
   client: "client.json",
   clientKey: "client.key",
   adminKey: "admin.key",
+  token: "token",
   issuerKey: "issuer.key",
   sealingKey: "sealing.key",
 } as const;

@@ -38,12 +38,12 @@ export function replicaRoom(
 
 /** As {@link replicaRoom}. If the settings show that the gateway serves pages, relays get half of both rooms. */
 export function clientsAndRelaysRoom(
-  settings: Pick<ReplicaSettings, "limits" | "origins" | "relayOnly" | "trustedProxies">,
+  settings: Pick<ReplicaSettings, "limits" | "origins" | "hostNames" | "trustedProxies">,
   filesMax: number = openFilesMax(),
 ): Record<"clients" | "relays", number> {
-  const { limits, origins, relayOnly, trustedProxies = [] } = settings;
+  const { limits, origins, hostNames = [], trustedProxies = [] } = settings;
   const { clients, relays, http } = replicaRoom(limits.clientConnectionsMax, filesMax);
-  const servesPages = relayOnly === true || origins.length + trustedProxies.length > 0;
+  const servesPages = origins.length + hostNames.length + trustedProxies.length > 0;
   if (!servesPages || relays >= clients) return { clients, relays };
   // The HTTP port's setting is usually far below its room.
   const both = clients + relays + Math.max(0, http - limits.httpConnectionsMax);

@@ -16,6 +16,7 @@ import { memberOf } from "../genesis/epoch.ts";
 import { type Genesis, type GenesisReplica, preambleOf } from "../genesis/genesis.ts";
 import { readEpochs } from "./chain-files.ts";
 import { type ExternalSigner, externalSignerIn } from "./external-signer.ts";
+import { type GatewayAccess, gatewayAccessOf, relaysWithoutToken } from "./gateway-access.ts";
 import { type ReplicaSecrets, readReplicaKey } from "./key-files.ts";
 import { standbyKeyOf } from "./machine-keys.ts";
 import { listenAfterMoves } from "./moved-listeners.ts";
@@ -27,10 +28,7 @@ export { FILES };
 
 /** A replica's complete configuration, read from its folder and checked for consistency. */
 export interface ReplicaConfiguration
-  extends Pick<
-    ReplicaSettings,
-    "listen" | "origins" | "relayOnly" | "trustedProxies" | "logLevel" | "limits"
-  > {
+  extends Pick<ReplicaSettings, "listen" | "origins" | "trustedProxies" | "logLevel" | "limits"> {
   /** The replica's folder, absolute. */
   readonly directory: string;
   /** The replica's position in `genesis`. */
@@ -53,6 +51,8 @@ export interface ReplicaConfiguration
   readonly self: GenesisReplica;
   /** As {@link ReplicaSettings.hostNames}. */
   readonly hostNames: readonly string[];
+  readonly gatewayAccess: GatewayAccess;
+  readonly relaysWithoutToken: boolean;
   /** As {@link ReplicaSettings.tokenFile}, absolute. */
   readonly tokenFile?: string | undefined;
   readonly dataDirectory: string;
@@ -131,7 +131,8 @@ export function configurationIn(
     preamble: preambleOf(genesis),
     listen: listenAfterMoves(settings.listen, entries),
     origins: settings.origins,
-    relayOnly: settings.relayOnly,
+    gatewayAccess: gatewayAccessOf(settings),
+    relaysWithoutToken: relaysWithoutToken(settings),
     trustedProxies: settings.trustedProxies,
     hostNames: settings.hostNames ?? [],
     tokenFile: settings.tokenFile && resolve(directory, settings.tokenFile),

@@ -1,3 +1,4 @@
+import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { REPLICAS_MAX } from "@destiny/core/kernel/ids";
 import { readSize } from "@destiny/system/files/read-size";
@@ -6,11 +7,12 @@ import { z } from "zod";
 import { readJsonFile } from "../files/json-file.ts";
 import type { HostPort } from "../genesis/genesis.ts";
 import { hostPort, listenAddress } from "../genesis/shape.ts";
+import { clearTokenFlaw } from "./gateway-access.ts";
 import { FILES } from "./replica-files.ts";
 import { THREADS_MAX } from "./thread-count.ts";
 
 /** Version of the format of `replica.json`. */
-const SETTINGS_FORMAT = 1;
+const SETTINGS_FORMAT = 2;
 
 /** How much is logged: pino's levels. */
 export type LogLevel = "fatal" | "error" | "warn" | "info" | "debug" | "trace" | "silent";
@@ -53,10 +55,7 @@ export interface ListenAddresses {
   readonly mesh: HostPort;
   /** The listener for the client library. */
   readonly client: HostPort;
-  /**
-   * The gateway, or `null` for none. Without `relayOnly` or `tokenFile`, anyone who can connect to this
-   * address can submit commands.
-   */
+  /** The gateway, or `null` for none. */
   readonly http: HostPort | null;
   /** The status listener, which gives read-only access to the replica's status, or `null` for none. */
   readonly status: HostPort | null;
@@ -64,8 +63,8 @@ export interface ListenAddresses {
 
 /** The contents of `replica.json`. Paths are relative to the file's folder. */
 export interface ReplicaSettings {
-  /** Version of the file's format. */
-  readonly format: typeof SETTINGS_FORMAT;
+  /** Version of the file's format. In format 1, an absent `relayOnly` means `false`. */
+  readonly format: 1 | typeof SETTINGS_FORMAT;
   /** The replica's number in the genesis. A machine that `destiny keys` has made has none. */
   readonly id?: ReplicaId | undefined;
   /** Path of `genesis.json`. */
@@ -79,7 +78,7 @@ export interface ReplicaSettings {
   readonly origins: readonly string[];
   /**
    * Whether the gateway only relays calls that clients have signed. Otherwise it also executes plain HTTP
-   * requests with its own key; `false` ends the warning about that.
+   * requests with its own key. If absent, it does so only with `tokenFile`, and relays without a token.
    */
   readonly relayOnly?: boolean | undefined;
   /** Further names under which the HTTP listeners are reached, such as that of a proxy. */
@@ -91,6 +90,8 @@ export interface ReplicaSettings {
    * a second.
    */
   readonly tokenFile?: string | undefined;
+  /** Allows `tokenFile` on an address beyond loopback, where tokens and data travel in clear. */
+  readonly withoutTls?: boolean | undefined;
   /** Has no effect: every client must prove its key. */
   readonly refuseOldClients?: boolean | undefined;
   /** Folder of the store. */
@@ -179,7 +180,7 @@ const networkShape = z.string().refine(isNetwork, "must be an IP address, or a n
 
 /** The schema of `replica.json`. The reference takes ranges and defaults from it. @public */
 export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
-  format: z.literal(SETTINGS_FORMAT, "must be 1: a later program made this file"),
+  format: z.literal([1, SETTINGS_FORMAT], "must be 1 or 2: a later program made this file"),
   id: z
     .int()
     .min(0)
@@ -197,6 +198,7 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   hostNames: z.array(hostNameShape).max(HOST_NAMES_MAX).optional(),
   trustedProxies: z.array(networkShape).max(PROXIES_MAX).optional(),
   tokenFile: pathShape.optional(),
+  withoutTls: z.boolean("must be true or false").optional(),
   refuseOldClients: z.boolean("must be true or false").optional(),
   data: pathShape,
   signer: pathShape,
@@ -207,9 +209,9 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
 
 /** The content of a new `replica.json`. */
 export function newSettings(
-  chosen: Pick<ReplicaSettings, "id" | "listen" | "logLevel" | "origins" | "relayOnly">,
+  chosen: Pick<ReplicaSettings, "id" | "listen" | "logLevel" | "origins" | "relayOnly" | "tokenFile">,
 ): ReplicaSettings {
-  const { id, listen, logLevel, origins, relayOnly } = chosen;
+  const { id, listen, logLevel, origins, relayOnly, tokenFile } = chosen;
   const { genesis, data, signer } = FILES;
   return {
     format: SETTINGS_FORMAT,
@@ -220,12 +222,16 @@ export function newSettings(
     signer,
     logLevel,
     origins,
-    relayOnly,
+    relayOnly: relayOnly ?? (tokenFile === undefined ? true : undefined),
+    tokenFile,
     limits: DEFAULT_REPLICA_LIMITS,
   };
 }
 
 /** Reads a `replica.json`. Throws {@link ConfigurationError} for anything that is not right in it. */
 export function readSettings(file: string): ReplicaSettings {
-  return readJsonFile(file, settingsShape, REMEDY);
+  const settings = readJsonFile(file, settingsShape, REMEDY);
+  const flaw = clearTokenFlaw(settings);
+  if (flaw !== undefined) throw new ConfigurationError(`${file}: ${flaw}`);
+  return settings;
 }

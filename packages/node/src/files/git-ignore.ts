@@ -24,6 +24,11 @@ export function ignoreFolder(folder: string): void {
   writeFileSync(join(folder, FILE), FOLDER_LIST);
 }
 
+/** Makes git ignore all of a cluster's folder that the user has not named, and so will not commit. */
+export function ignoreWholeFolder(folder: string): void {
+  writeFileSync(join(folder, FILE), `${HEADING}\n*\n`);
+}
+
 /** Deletes a list that this module has made if `rm -r FOLDER/*` has left it, so that the folder is empty. */
 export function dropLeftIgnoreFile(folder: string): void {
   const path = join(folder, FILE);

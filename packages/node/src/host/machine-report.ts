@@ -65,6 +65,7 @@ export function reportOf(
     }),
     fetched: transfer && transfer.pagesDone / Math.max(1, transfer.pages),
     isStable: stable > 0,
+    isHttpOpen: configuration.gatewayAccess === "anybody",
     signers: epoch.replicas.map(({ id }) => reportOfSigner(roster.of(id)?.identities.at(-1))),
     standbyKey,
   };

@@ -72,7 +72,7 @@ export interface ChangeReport {
  * disagreement reports no `limit`, `progress`, `time`, `quota` and `importing`.
  */
 export interface StatusReport
-  extends Partial<Pick<MachineReport, "role" | "engine" | "services" | "outsideRealm">> {
+  extends Partial<Pick<MachineReport, "role" | "engine" | "services" | "outsideRealm" | "isHttpOpen">> {
   readonly replica: ReplicaId;
   /** The number by which operators know the replica. It equals `replica` until a member is removed. */
   readonly member: number;
@@ -187,7 +187,7 @@ export interface StatusSurroundings {
   readonly liveQueries?: readonly LiveQueryReport[] | undefined;
   readonly machine: Pick<
     MachineReport,
-    "role" | "engine" | "services" | "pending" | "unready" | "outsideRealm"
+    "role" | "isHttpOpen" | "engine" | "services" | "pending" | "unready" | "outsideRealm"
   >;
 }
 
@@ -264,8 +264,10 @@ function peerReportsOf(
 
 function epochFieldsOf(
   { member, epoch, core }: NodeStatus,
-  { role, engine, services, pending, unready }: StatusSurroundings["machine"],
-): Required<Pick<StatusReport, "member" | "role" | "epoch" | "engine" | "services" | "change">> {
+  { role, engine, services, pending, unready, isHttpOpen }: StatusSurroundings["machine"],
+): Required<
+  Pick<StatusReport, "member" | "role" | "epoch" | "engine" | "services" | "change" | "isHttpOpen">
+> {
   const required = core.epoch.pending?.change.required.length ?? null;
   const change = pending && {
     digest: pending.digest,
@@ -273,5 +275,5 @@ function epochFieldsOf(
     required,
     unready,
   };
-  return { member, role, epoch, engine, services, change };
+  return { member, role, epoch, engine, services, change, isHttpOpen };
 }

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
@@ -26,11 +27,11 @@ import { refusalLog } from "@destiny/gateway/http/refusal-log";
 import { HttpGateway } from "@destiny/gateway/http-gateway";
 import { IdempotencyKeys } from "@destiny/gateway/idempotency/idempotency-keys";
 import { ownerOf } from "@destiny/gateway/idempotency/identities";
+import { isForPages } from "@destiny/gateway/page-routes";
 import { ClientRelays } from "@destiny/gateway/relay/client-relays";
 import { relayOnlyRoute, route } from "@destiny/gateway/routes";
 import { takesEntityTags } from "@destiny/gateway/store/store-routes";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
-import { keylessAccessWarning } from "../configuration/keyless-access.ts";
 import { clientsAndRelaysRoom } from "../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { FILES } from "../configuration/replica-files.ts";
@@ -77,7 +78,7 @@ interface Submitter {
  * That client reaches its own replica within the process.
  */
 export class OwnGateway {
-  /** Lifts `relayOnly`. It is kept beside the gateway's key, so its holder gains no right. */
+  /** Stands for a token, also at a gateway that only relays. It is kept beside the gateway's key, so its holder gains no right. */
   readonly operatorSecret: string = drawOperatorSecret();
   readonly #parts: GatewayParts;
   readonly #token: BearerToken | undefined;
@@ -160,21 +161,27 @@ export class OwnGateway {
     const { replica, metrics, log } = this.#parts;
     const { configuration } = replica;
     const context = (): ReplicaContext => present(this.#submitter, "a gateway has a client").context;
-    const warning = keylessAccessWarning(configuration);
-    if (warning !== undefined) partLog(log.logger, "gateway").warn(warning);
+    const isOperator = ({ headers }: IncomingMessage): boolean =>
+      isOperatorSecret(headers[OPERATOR_HEADER], this.operatorSecret);
+    if (configuration.gatewayAccess === "anybody")
+      partLog(log.logger, "gateway").warn(
+        `whoever reaches this gateway reads and writes with its key: set "relayOnly" in replica.json to true, or set "tokenFile"`,
+      );
     return HttpGateway.open({
       ...httpOptionsOf(configuration, "http"),
       refused: refusalLog(partLog(log.logger, "gateway")),
       listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
       setting: "listen.http",
       answer: (request) =>
-        configuration.relayOnly && !isOperatorSecret(request.headers[OPERATOR_HEADER], this.operatorSecret)
+        configuration.gatewayAccess === "nobody" && !isOperator(request)
           ? relayOnlyRoute(request, context())
           : route(request, context()),
       takesEntityTags: (request) => takesEntityTags(request, context()),
       trustedProxies: configuration.trustedProxies,
       origins: configuration.origins,
       token: this.#token,
+      needsNoToken: (request) =>
+        isOperator(request) || (configuration.relaysWithoutToken && isForPages(request)),
       answered: (method, status, seconds) => metrics.httpAnswered(method, status, seconds),
       unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
     });

@@ -44,9 +44,7 @@ export async function createOrganisation(
   return await writeNewFolder(keys, file, async (draft) => {
     const organisation = await drawCallers(draft, name, plan);
     const administrator = plan.administrator ?? createClientKey(join(draft, CLUSTER_FILES.adminKey));
-    // The users of a page must not act with the gateway's key, which the cluster admits.
-    const relayOnly = plan.relayOnly ?? (plan.origins?.length ? true : undefined);
-    const whole = { ...plan, relayOnly, administrator, organisation };
+    const whole = { ...plan, administrator, organisation };
     const { card } = await ("cluster" in whole ? createMachine(whole) : createFounder(whole));
     writeNewFile(join(draft, file), toJsonText(card), 0o644);
     return { card, cardPath: join(keys, file) };

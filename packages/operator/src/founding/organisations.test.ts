@@ -4,7 +4,6 @@ import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { readIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { readClientId } from "@destiny/node/configuration/key-files";
 import { fingerprintOfCard, type Organisation } from "@destiny/node/configuration/member-card";
-import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { newestKeyIn } from "@destiny/node/configuration/sealing-file";
 import { withIssuers } from "@destiny/node/genesis/issuers";
 import { cardOf, FoundingBed } from "@destiny/testkit/node/founding-bed";
@@ -53,16 +52,6 @@ test("the cards give a genesis its named clients, administrators and auditors, a
   const auditorServers = { ...genesis.auditorServers, [a.auditor]: 1 };
   await expect(reviewGenesis({ ...genesis, auditorServers }, { cards })).rejects.toThrow("(auditor)");
   expect(rightsBeyondCards(genesis, readFounders(cards))).toEqual([]);
-});
-
-test.each([
-  [{ origins: [] }, undefined],
-  [{ origins: ["https://app.example.org"] }, true],
-  [{ origins: ["https://app.example.org"], relayOnly: false }, false],
-])("an organisation's gateway with %j has relayOnly: %s", async (chosen, expected) => {
-  const directory = bed.fresh();
-  await createOrganisation({ directory, host: "a.example.org", ...chosen }, "A", bed.fresh());
-  expect(readSettings(join(directory, "replica.json")).relayOnly).toBe(expected);
 });
 
 test("options add to the cards, with a warning for each added right", async () => {

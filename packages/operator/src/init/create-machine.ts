@@ -32,6 +32,8 @@ export interface MachinePlace
     ClusterPlan,
     "directory" | "basePort" | "http" | "status" | "origins" | "relayOnly" | "logLevel"
   > {
+  /** As in `replica.json`. */
+  readonly tokenFile?: string | undefined;
   /** The name or IP address under which the others reach the machine. */
   readonly host: string;
   /** The card of the machine's external signer. Without one, the machine gets an embedded signer. */
@@ -65,11 +67,20 @@ export async function createMachine(plan: MachinePlan): Promise<DrawnKeys> {
  * reach the machine.
  */
 export async function writeSettings(folder: string, plan: MachinePlace): Promise<MemberAddresses> {
-  const { host, basePort, http = "loopback", status, origins = [], relayOnly, logLevel = "info" } = plan;
+  const {
+    host,
+    basePort,
+    http = "loopback",
+    status,
+    origins = [],
+    relayOnly,
+    tokenFile,
+    logLevel = "info",
+  } = plan;
   const planned = await planAddresses({ hosts: [host], basePort, http, status });
   const { listen, reached } = present(planned[0], "the addresses of one host");
   ignoreFolder(folder);
-  const settings = newSettings({ listen, logLevel, origins, relayOnly });
+  const settings = newSettings({ listen, logLevel, origins, relayOnly, tokenFile });
   writeNewFile(join(folder, FILES.settings), toJsonText(settings), 0o644);
   return reached;
 }

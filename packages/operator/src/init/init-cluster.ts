@@ -25,6 +25,7 @@ import { FILES } from "@destiny/node/configuration/replica-configuration";
 import { type LogLevel, newSettings } from "@destiny/node/configuration/replica-settings";
 import { localSealingKey } from "@destiny/node/configuration/sealing-file";
 import { writeServiceMemory } from "@destiny/node/configuration/service-memory";
+import { createTokenFile } from "@destiny/node/configuration/token-file";
 import { ignoreFolder } from "@destiny/node/files/git-ignore";
 import { toJsonText, writeNewFile } from "@destiny/node/files/secret-file";
 import { checkParametersFit, faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
@@ -94,8 +95,10 @@ export interface ClusterPlan {
   readonly status?: HttpExposure | undefined;
   /** Origins of pages that may use the HTTP gateways from a browser; none if absent, `*` for all. */
   readonly origins?: readonly string[] | undefined;
-  /** Whether the HTTP gateways only relay calls that clients have signed. */
+  /** With `false`, the HTTP gateways also execute the plain requests of anybody. By default they only relay. */
   readonly relayOnly?: boolean | undefined;
+  /** For a cluster on one machine: draws a token into the cluster's folder, with which all gateways execute plain requests. */
+  readonly drawsToken?: boolean | undefined;
   /**
    * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; no
    * further key if absent.
@@ -181,6 +184,7 @@ export async function initCluster(
   const dealt = await dealKeysAndAddresses(plan, log);
   let { genesis } = dealt.cluster;
   await writeNewFolder(directory, CLUSTER_FILES.genesis, async (draft) => {
+    if (plan.drawsToken) createTokenFile(join(draft, CLUSTER_FILES.token));
     if (plan.drawsSealingKeys) genesis = await withLocalSealingKeys(genesis, draft);
     await writeCluster(draft, { ...dealt, cluster: { ...dealt.cluster, genesis } }, plan, signal);
     const stores = genesis.replicas.map(({ id }) => join(draft, replicaFolderName(id), FILES.data));
@@ -313,10 +317,12 @@ async function withBlsBackend<T>(
 async function writeCluster(
   directory: string,
   { cluster, addresses }: DealtKeysAndAddresses,
-  { logLevel = "info", origins = [], relayOnly, service, program, hostTemplate, translations }: ClusterPlan,
+  plan: ClusterPlan,
   signal: AbortSignal | undefined,
 ): Promise<void> {
+  const { logLevel = "info", origins = [], relayOnly, service, program, hostTemplate, translations } = plan;
   const { genesis, replicas, clientSeed, adminSeed } = cluster;
+  const tokenFile = plan.drawsToken ? join("..", CLUSTER_FILES.token) : undefined;
   const genesisText = toJsonText(genesis);
   ignoreFolder(directory);
   writePublicFiles(directory, genesis);
@@ -337,7 +343,7 @@ async function writeCluster(
     writeNewFile(join(folder, FILES.genesis), genesisText, 0o644);
     const listen = addresses[id]?.listen;
     if (listen !== undefined) {
-      const text = toJsonText(newSettings({ id, listen, logLevel, origins, relayOnly }));
+      const text = toJsonText(newSettings({ id, listen, logLevel, origins, relayOnly, tokenFile }));
       writeNewFile(join(folder, FILES.settings), text, 0o644);
     }
     if (program !== undefined)

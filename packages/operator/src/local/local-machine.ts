@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { hasHandover, readHandovers } from "@destiny/node/configuration/chain-files";
 import type { MemberCard } from "@destiny/node/configuration/member-card";
@@ -22,7 +22,7 @@ export async function createLocalMachine(
   const folders = machines.current().replicas.flatMap((replica) => machines.folderOf(replica) ?? []);
   const model =
     folders.find((each) => hasHandover(each, epochs.length - 1)) ?? present(folders[0], "a local member");
-  const { origins, relayOnly, logLevel } = readSettings(join(model, FILES.settings));
+  const { origins, relayOnly, tokenFile, logLevel } = readSettings(join(model, FILES.settings));
   let folder = join(directory, `replica-${member}`);
   for (let count = 2; existsSync(folder); count += 1) folder = join(directory, `replica-${member}.${count}`);
   const { card } = await createMachine({
@@ -30,6 +30,7 @@ export async function createLocalMachine(
     host: "127.0.0.1",
     origins,
     relayOnly,
+    tokenFile: tokenFile && relative(folder, resolve(model, tokenFile)),
     logLevel,
     cluster: { genesis: present(epochs[0], "the genesis"), handovers: readHandovers(model) },
     program: rememberedProgram(model),

@@ -55,7 +55,6 @@ async function dev({ names, dir, port, ...given }: DevOptions): Promise<void> {
     const founding = {
       clients: [folder.writeKeys()],
       named: true,
-      relayOnly: true,
     } as const;
     const plan = folder.hasCluster ? options : { ...options, ...founding, issuer: folder.writeIssuers() };
     await prepare(directory, plan, signal);

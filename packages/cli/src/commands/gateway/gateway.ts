@@ -18,10 +18,12 @@ import {
   withClusterOptions,
 } from "../../cluster/find-cluster.ts";
 import { keepClientFile } from "../../cluster/keep-client-file.ts";
+import { type AccessFlags, checkEncryption, tokenFileOf } from "../../gateway/access-flags.ts";
 import { type CallerFlags, callerOptions, readCaller } from "../../gateway/caller-flags.ts";
+import { curlWith } from "../../gateway/curl-line.ts";
 import { type EtcdFlags, etcdOptions, etcdSettingsOf } from "../../gateway/etcd-flags.ts";
-import { checkExposure, checkSealingExposure, parseListenAddress } from "../../gateway/listen-address.ts";
-import { type TlsFlags, tlsFilesOf, tlsOptions } from "../../gateway/tls-flags.ts";
+import { parseListenAddress } from "../../gateway/listen-address.ts";
+import { tlsFilesOf, tlsOptions } from "../../gateway/tls-flags.ts";
 import { idempotencyOptions } from "../../options/idempotency-flags.ts";
 import { checkReplica, decimal, whole } from "../../options/options.ts";
 import { originOption } from "../../options/replica-options.ts";
@@ -31,20 +33,18 @@ import { printLine } from "../../output/print.ts";
 const EXAMPLES = `
 Examples:
   destiny gateway --connect client.json --key org.key
-  destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --token-file token
+  destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --cert-file tls.crt --key-file tls.key
   destiny gateway --connect client.json --key org.key --etcd 127.0.0.1:2379
   destiny gateway --connect client.json --key org.key --cert-file tls.crt --key-file tls.key --trusted-ca-file ca.crt
   destiny gateway --connect client.json --sign-in sign-in.json
 
-Whoever may use the gateway acts with its key; with --sign-in, each user acts under their own identity.
-Gateways may share a key. The gateway waits while the cluster
-is down, and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
+Whoever has the token acts with the gateway's key; with --sign-in, each user acts under their own identity.
+Gateways may share a key. The gateway waits while the cluster is down,
+and updates client.json when the members change. GET / lists the routes, and GET /openapi.json describes them.`;
 
 const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
 
-interface GatewayOptions extends ClientOptions, CallerFlags, EtcdFlags, TlsFlags {
-  readonly tokenFile?: string;
-  readonly withoutToken?: true;
+interface GatewayOptions extends ClientOptions, CallerFlags, EtcdFlags, AccessFlags {
   readonly program?: string;
   readonly requestsMax: number;
   readonly origin?: readonly string[];
@@ -80,9 +80,10 @@ function accessOptions(): Option[] {
     ),
     new Option(
       "--token-file <file>",
-      "file with bearer tokens, one on each line, of which requests for data must have one; changes apply within a second",
+      "file with bearer tokens, one on each line, of which requests for data must have one; changes apply within a second (default without --trusted-ca-file: KEY.token, which the first start writes)",
     ),
-    new Option("--without-token", "serve other machines without a token").conflicts("tokenFile"),
+    new Option("--without-token", "let whoever reaches the gateway act with its key").conflicts("tokenFile"),
+    new Option("--without-tls", "serve other machines in clear").conflicts("certFile"),
     originOption(),
     new Option(
       "--host-name <name>",
@@ -130,18 +131,14 @@ function addHostName(text: string, others: readonly string[] = []): readonly str
 
 async function gateway(options: GatewayOptions): Promise<void> {
   const tlsFiles = tlsFilesOf(options);
-  if (options.signIn === undefined) {
-    checkExposure("--listen", options.listen, options);
-    checkSealingExposure(options);
-  }
-  if (options.etcd !== undefined) checkExposure("--etcd", options.etcd, options);
+  checkEncryption(options);
   const etcdSettings = etcdSettingsOf(options);
   restartWithRuntimeOptions();
   const log = openLog({ level: "info" });
   surviveHangups((message) => log.logger.info(message));
   const tls =
     tlsFiles && new (await import("@destiny/gateway/http/gateway-tls")).GatewayTls(tlsFiles, log.logger);
-  const settings = await settingsOf(options, (message) => log.logger.warn(message));
+  const { tokenFile, ...settings } = await settingsOf(options, (message) => log.logger.warn(message));
   const stopping = interruption();
   const running = await StandaloneGateway.open({
     ...settings,
@@ -151,9 +148,8 @@ async function gateway(options: GatewayOptions): Promise<void> {
     logger: log.logger,
   });
   try {
-    printLine(
-      `the gateway listens on ${tls ? "https" : "http"}://${formatAddress({ ...options.listen, port: running.port })}`,
-    );
+    const url = `${tls ? "https" : "http"}://${formatAddress({ ...options.listen, port: running.port })}`;
+    printLine(`the gateway listens on ${url}`);
     if (options.etcd !== undefined)
       printLine(
         `the gateway serves etcd's clients on ${tls ? "https://" : ""}${formatAddress({ ...options.etcd, port: running.etcdPort })}`,
@@ -162,6 +158,7 @@ async function gateway(options: GatewayOptions): Promise<void> {
       printLine(
         `the gateway serves probes and metrics on http://${formatAddress({ host, port: running.metricsPorts[index] ?? 0 })}`,
       );
+    if (tokenFile !== options.tokenFile) printLine(describeToken(url, tokenFile, options));
     await aborted(stopping);
   } finally {
     await running.close();
@@ -169,15 +166,21 @@ async function gateway(options: GatewayOptions): Promise<void> {
   }
 }
 
+function describeToken(url: string, file: string | undefined, { etcd }: GatewayOptions): string {
+  const forEtcd = etcd === undefined ? "" : ", which etcd's clients give as any user's password";
+  return `callers need the token in ${file}${forEtcd}: ${curlWith(file)} ${url}/`;
+}
+
 /** Reads the files that the options name. */
 async function settingsOf(
   options: GatewayOptions,
   warn: (message: string) => void,
-): Promise<Omit<StandaloneOptions, "logger">> {
-  const { listen, tokenFile, program, coordinator, requestsMax } = options;
+): Promise<Omit<StandaloneOptions, "logger"> & { readonly tokenFile: string | undefined }> {
+  const { listen, program, coordinator, requestsMax } = options;
   const cluster = findCluster(options);
   checkReplica("--coordinator", coordinator, cluster.faults.n);
   const { own, signIn, idempotency } = await readCaller(options, cluster.cluster);
+  const tokenFile = tokenFileOf(options);
   const origins = [...(options.origin ?? []), ...(signIn?.origins ?? [])];
   const { sealingKey = signIn?.sealingFile } = options;
   const onEpoch = keepClientFile(descriptionPath(options));
@@ -188,6 +191,8 @@ async function settingsOf(
     requestsMax,
     origins,
     hostNames: options.hostName ?? [],
+    tokenFile,
+    relaysWithoutToken: options.tokenFile === undefined,
     token: tokenFile === undefined ? undefined : BearerToken.read(tokenFile),
     program: program === undefined ? undefined : await loadProgram(program),
     signIn,

@@ -12,7 +12,6 @@ import {
   noRelayOnlyOption,
   relayOnlyOption,
   statusOption,
-  warnOfKeylessAccess,
 } from "../../options/exposure-options.ts";
 import {
   anyoneOption,
@@ -161,7 +160,6 @@ async function init(options: InitOptions, command: Command): Promise<void> {
     from === undefined
       ? await initCluster(complete, note, interruption())
       : await (await import("../../export/init-from.ts")).initFrom(complete, { ...options, from });
-  warnOfKeylessAccess(options);
   const survives = describeSurvival(genesis);
   const size = { replicas: genesis.replicas.length, protocol: genesis.protocol };
   if (json) return printJson({ directory, ...size, replicaDirectories, ...more, survives });

@@ -35,7 +35,6 @@ import {
   noRelayOnlyOption,
   relayOnlyOption,
   statusOption,
-  warnOfKeylessAccess,
 } from "../../options/exposure-options.ts";
 import { jsonOption, portOption, programOption } from "../../options/options.ts";
 import { originOption, protocolOption } from "../../options/replica-options.ts";
@@ -58,7 +57,6 @@ print the same fingerprint. For a new machine the cluster must be running.
 With --organisation, the card also names a client, an issuer, a sealing key, an auditor and an administrator. The auditor's key stays in the replica's folder, for the
 backup of destiny install. Move the folder of --keys-dir off the machine: it has client.key, admin.key unless you give --admin, issuer.key unless you give
 --issuer or --no-issuer, sealing.key unless you give --sealing-key, and a copy of the card, NAME.card.json.
---organisation together with --origin implies --relay-only.
 
 With --signer, the machine uses the external signer of that card, and gets no signer of its own. All founders of a cluster must give the
 same --protocol and --certificates. A protocol that trusts signers, such as destiny, needs --signer.
@@ -160,7 +158,6 @@ async function founder(options: KeysOptions): Promise<void> {
   const drawn = await (organisation === undefined
     ? createFounder(plan)
     : createOrganisation(plan, organisation, keysDir));
-  if (organisation === undefined) warnOfKeylessAccess(options);
   if (options.json) return printJson(jsonOf(drawn, null));
   const { card } = drawn;
   printLine(
@@ -250,7 +247,6 @@ async function newMachine(options: KeysOptions): Promise<void> {
   const plan = { directory, cluster, host, ...exposureOf(options), program, signer };
   if (options.organisation !== undefined) return newcomer(plan, options.organisation, options);
   const drawn = await createMachine(plan);
-  warnOfKeylessAccess(options);
   if (json) return printJson(jsonOf(drawn, null));
   const connect = `${signerFlag(options)}--connect ${shellWord(options.cluster)}`;
   printLine(placeOf(plan, drawn.card));

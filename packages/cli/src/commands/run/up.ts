@@ -1,9 +1,8 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
+import { ignoreWholeFolder } from "@destiny/node/files/git-ignore";
 import { provesReplies } from "@destiny/node/genesis/check-genesis";
 import { forgetEdits, shareEdits } from "@destiny/operator/editing/saved-codes";
 import { hasAccessRules, readAccessFile } from "@destiny/operator/init/access-file";
@@ -15,10 +14,10 @@ import { refuseOlderCluster } from "@destiny/operator/migrate/refuse-cluster";
 import { checkNoOpenEdit, editsFileOf } from "@destiny/runtime/upgrades/edits/edits-file";
 import { isThere } from "@destiny/system/files/read-text";
 import { surviveHangups } from "@destiny/system/process/hangup";
-import { Command, type Option } from "commander";
+import { Command, Option } from "commander";
 import { startAll } from "../../cluster/start-all.ts";
 import { describeGrants } from "../../founding/describe-genesis.ts";
-import { noRelayOnlyOption, relayOnlyOption, warnOfKeylessAccess } from "../../options/exposure-options.ts";
+import { noRelayOnlyOption, relayOnlyOption } from "../../options/exposure-options.ts";
 import {
   anyoneOption,
   checkFoundedAlike,
@@ -53,10 +52,13 @@ import { Progress } from "../../output/progress.ts";
 import { describe, describeRest, membersOf, tableOf } from "../../up/cluster-summary.ts";
 import { checkpointBeforeStop } from "../../up/final-checkpoint.ts";
 import { firstCommand } from "../../up/first-command.ts";
+import { lockClusterFolder } from "../../up/folder-lock.ts";
 import { followEpochs } from "../../up/follow-epochs.ts";
+import { checkSameGateways } from "../../up/gateway-settings.ts";
 import { PageServer } from "../../up/page-server.ts";
 import { adoptProtocolFile } from "../../up/protocol-file.ts";
 import { ReplicaSwitches } from "../../up/replica-switches.ts";
+import { checkSameService } from "../../up/same-service.ts";
 import { noProgramError, ServiceWatch } from "../../up/service-watch.ts";
 import { showReports, showStuck } from "../../up/show-reports.ts";
 import { allLinked } from "../../wan/all-linked.ts";
@@ -67,14 +69,16 @@ const EXAMPLES = `
 Examples:
   destiny up                                four replicas, of which one may be taken over
   destiny up --protocol destiny             five replicas, which survive two crashes but no intruder
-  destiny up --dir cluster                  run it again to restart that cluster with its data
+  destiny up --dir cluster                  another cluster, in that folder
   destiny up --program ledger.js            a service of your own
   destiny up --program ledger.js --watch    each saved edit comes into force, and the data stays
   destiny up --protocol ./my-protocol.ts    a protocol of your own
-  destiny up --http 8000                    replica 0 at port 8000, replica 1 at 8003, and so on
+  destiny up --http 8000                    plain HTTP with a token: replica 0 at port 8000, replica 1 at 8003, and so on
   destiny up --wan azure                    the replicas as far apart as regions of Azure
 
-Without --dir, the cluster lives in a temporary folder that is deleted when the cluster stops, unless --keep is given.`;
+The data stays in the folder, and the same command starts the cluster again. To begin anew, delete the folder.`;
+
+const DEFAULT_FOLDER = "destiny-cluster";
 
 /** The offset of HTTP among a replica's consecutive ports: mesh, clients, HTTP. */
 const HTTP_PLACE = 2;
@@ -91,7 +95,6 @@ interface UpOptions extends FoundingOptions {
   readonly http?: number;
   readonly wan?: string;
   readonly watch?: true;
-  readonly keep?: true;
   readonly acceptChangedResults?: true;
   readonly json?: true;
   /** Replaces the summaries. It gets the server of the cluster's page. */
@@ -106,7 +109,10 @@ export function upCommand(): Command {
     .addOption(clusterProtocolOption())
     .addOption(withUsual(slowOption(), "0"))
     .addOption(repliesOption())
-    .option("--dir <folder>", "the cluster's folder; a new cluster is made if the folder has none")
+    .option(
+      "--dir <folder>",
+      `the cluster's folder; a new cluster is made if the folder has none (default: ${DEFAULT_FOLDER})`,
+    )
     .addOption(programOption())
     .option("--watch", "bring each saved edit of the service into force, and keep the data")
     .addOption(withOption())
@@ -120,14 +126,14 @@ export function upCommand(): Command {
     .addOption(
       portOption(
         "--http <port>",
-        "HTTP port of replica 0 of a new cluster; each further replica's port is 3 higher",
+        "let a new cluster serve plain HTTP with a token, replica 0 at this port; each further replica's port is 3 higher",
       ),
     )
     .addOption(originOption())
     .addOption(relayOnlyOption())
     .addOption(noRelayOnlyOption())
     .addOption(wanOption())
-    .option("--keep", "keep the temporary folder")
+    .addOption(new Option("--keep", "keep the folder, which is the default").hideHelp())
     .addOption(acceptChangedResultsOption())
     .addOption(jsonOption())
     .addHelpText("after", EXAMPLES)
@@ -145,44 +151,29 @@ async function up(options: UpOptions): Promise<void> {
   surviveHangups(note);
   const signal = interruption();
   const placement = placementOf(options.wan);
-  const temporary = options.dir === undefined ? mkdtempSync(join(tmpdir(), "destiny-")) : undefined;
-  const directory = temporary === undefined ? resolve(options.dir ?? "") : join(temporary, "cluster");
-  const flags = options.watch ? " --watch" : "";
-  try {
-    await prepare(directory, options, signal);
-    const wan = placement && (await LocalWan.open(placement, directory));
-    await serve(directory, options, signal, wan).finally(() => wan?.close());
-    if (isKept(options)) note(`start it again with: destiny up --dir ${shellWord(directory)}${flags}`);
-  } catch (error) {
-    throw isKept(options) ? error : withoutFolder(error);
-  } finally {
-    if (temporary !== undefined && !options.keep) rmSync(temporary, { recursive: true, force: true });
-  }
+  const directory = resolve(options.dir ?? DEFAULT_FOLDER);
+  const isNew = !hasCluster(directory);
+  await prepare(directory, options, signal);
+  if (options.dir === undefined)
+    note(isNew ? `the data stays in ${directory}` : `continuing with the data in ${directory}`);
+  const wan = placement && (await LocalWan.open(placement, directory));
+  await serve(directory, options, signal, wan).finally(() => wan?.close());
+  note(`start it again with: destiny up --dir ${shellWord(directory)}${options.watch ? " --watch" : ""}`);
 }
 
-/** The temporary folder is deleted, so a message must not point to its logs or settings. */
-function withoutFolder(error: unknown): unknown {
-  if (!(error instanceof Error)) return error;
-  error.message = error.message
-    .replace(/ \(log: .*\)$/, " (--keep keeps the logs)")
-    .replace(/change "listen\.\w+" in replica\.json/, "give another --http");
-  return error;
+function hasCluster(directory: string): boolean {
+  return isThere(join(directory, CLUSTER_FILES.genesis));
 }
 
-/** Whether the cluster's folder outlives the command. */
-function isKept({ dir, keep }: UpOptions): boolean {
-  return dir !== undefined || keep === true;
-}
-
-function restartAfterLoop(directory: string, options: UpOptions): string | undefined {
+function restartAfterLoop(directory: string, options: UpOptions): string {
   // With `--watch` alone, the saved code would run the command again.
   const flags = options.watch ? " --watch --accept-changed-results" : "";
-  return isKept(options) ? `destiny up --dir ${shellWord(directory)}${flags}` : undefined;
+  return `destiny up --dir ${shellWord(directory)}${flags}`;
 }
 
 /** Makes a new cluster, or checks the options against the existing one. */
 export async function prepare(directory: string, options: UpOptions, signal: AbortSignal): Promise<void> {
-  if (isThere(join(directory, CLUSTER_FILES.genesis))) {
+  if (hasCluster(directory)) {
     await refuseOlderCluster(directory, options.program);
     return checkExisting(directory, options);
   }
@@ -191,29 +182,23 @@ export async function prepare(directory: string, options: UpOptions, signal: Abo
   const basePort = http === undefined ? undefined : http - HTTP_PLACE;
   const { service = KEY_VALUE, ...founded } = await foundingPlan(options);
   const parameters = { slowReplicas: slow, replies: options.replies };
-  const plan = { directory, replicas, protocol, parameters, basePort, service, program, origins, relayOnly };
+  const gateways = { origins, relayOnly, drawsToken: http !== undefined && relayOnly === undefined };
+  const plan = { directory, replicas, protocol, parameters, basePort, service, program, ...gateways };
   const access = options.access === undefined ? undefined : readAccessFile(options.access, note);
   const drawsSealingKeys = program !== undefined;
   const { genesis } = await initCluster({ ...plan, ...founded, access, drawsSealingKeys }, note, signal);
-  warnOfKeylessAccess(options);
+  if (options.dir === undefined) ignoreWholeFolder(directory);
   if (options.announce) return;
   for (const line of describeGrants(genesis, options).split("\n")) if (line !== "") note(line);
 }
 
 /** Throws if the options ask for settings that differ from those of the existing cluster. */
-function checkExisting(directory: string, options: UpOptions): void {
-  const { replicas, protocol, slow, http, replies, origin } = options;
-  if (origin !== undefined) {
-    throw new UsageError(
-      `the cluster in ${directory} exists already, so --origin cannot change it: list sites as "origins" in each replica.json`,
-    );
-  }
-  if (options.relayOnly !== undefined) {
-    throw new UsageError(
-      `the cluster in ${directory} exists already, so no option changes its gateways: set "relayOnly" in each replica.json`,
-    );
-  }
-  const { genesis } = new LocalCluster(directory);
+async function checkExisting(directory: string, options: UpOptions): Promise<void> {
+  const { replicas, protocol, slow, http, replies } = options;
+  const cluster = new LocalCluster(directory);
+  const { genesis } = cluster;
+  await checkSameService(cluster, options.program);
+  checkSameGateways(cluster, options);
   checkFoundedAlike(genesis, options, directory);
   if (options.access !== undefined && !hasAccessRules(directory, genesis, readAccessFile(options.access))) {
     throw new UsageError(
@@ -242,6 +227,7 @@ export async function serve(
   signal: AbortSignal,
   wan?: LocalWan,
 ): Promise<void> {
+  using _lock = lockClusterFolder(directory);
   const placement = wan?.placement;
   const progress = new Progress();
   const over = new AbortController();
@@ -257,8 +243,7 @@ export async function serve(
     onStuck: showStuck(progress, restartAfterLoop(directory, options)),
     onLost: (lost, exit) => {
       if (!reportLoss(parts, lost, exit) || cluster.processes.size > 0) return;
-      const how = isKept(options) ? "their logs say why" : "with --keep their logs stay, and say why";
-      over.abort(new Failure(`all replicas are down: ${how}`));
+      over.abort(new Failure("all replicas are down: their logs say why"));
     },
   });
   const watch = options.watch && new ServiceWatch(cluster, options.program, (line) => progress.line(line));
@@ -278,7 +263,7 @@ export async function serve(
     await keepRunning({ ...parts, page, placement }, AbortSignal.any([signal, over.signal]));
     over.signal.throwIfAborted();
     progress.line("stopping");
-    if (isKept(options)) await checkpointBeforeStop(cluster, (line) => progress.line(line));
+    await checkpointBeforeStop(cluster, (line) => progress.line(line));
   } catch (error) {
     if (!signal.aborted) throw error;
   } finally {

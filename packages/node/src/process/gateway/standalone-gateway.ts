@@ -18,7 +18,7 @@ import { SiblingGateways } from "@destiny/gateway/etcd/sibling-gateways";
 import { refusalLog } from "@destiny/gateway/http/refusal-log";
 import { type GatewayOptions, HttpGateway, REQUEST_TIMEOUT_MILLIS } from "@destiny/gateway/http-gateway";
 import { IdempotencyKeys, type IdempotencyOptions } from "@destiny/gateway/idempotency/idempotency-keys";
-import { type PageBackend, pageRoute } from "@destiny/gateway/page-routes";
+import { isForPages, type PageBackend, pageRoute } from "@destiny/gateway/page-routes";
 import { ClientRelays } from "@destiny/gateway/relay/client-relays";
 import { FetchedEpochs } from "@destiny/gateway/relay/fetched-epochs";
 import { takesEntityTags } from "@destiny/gateway/store/store-routes";
@@ -41,6 +41,8 @@ export interface StandaloneOptions
     Pick<EtcdServerOptions, "clientUrls" | "progressMillis"> {
   /** The cluster, the key, the coordinator, and what to do with a new `client.json`. */
   readonly client: ConnectOptions;
+  /** Whether pages need no token. Their users could call with the gateway's key if they had it. */
+  readonly relaysWithoutToken?: boolean;
   /** With this, callers act as users, and never with the gateway's key. */
   readonly signIn?: GatewaySignIn | undefined;
   /** Opens the values that are sealed for the gateway's organisation. */
@@ -177,6 +179,7 @@ export class StandaloneGateway {
   async #start({
     listen,
     token,
+    relaysWithoutToken,
     tls,
     origins,
     hostNames = [],
@@ -192,6 +195,7 @@ export class StandaloneGateway {
       listen,
       setting: "--listen",
       token,
+      needsNoToken: relaysWithoutToken ? isForPages : undefined,
       tls,
       origins,
       hostNames,
@@ -225,7 +229,10 @@ export class StandaloneGateway {
     const { openEtcdServer } = await import("@destiny/gateway/etcd/etcd-server");
     const cluster = toHex(this.#client.cluster.cluster);
     // A gateway on any free port does not return to it, so others must not send their clients there.
-    if (clientUrls === undefined && listen.port !== 0 && seed !== undefined)
+    const hasLastingPort = listen.port !== 0;
+    // Without TLS, a client would give its token to whichever process has a sibling's port.
+    const keepsToken = tls !== undefined || token === undefined;
+    if (clientUrls === undefined && hasLastingPort && keepsToken && seed !== undefined)
       this.#siblings = new SiblingGateways({ secret: toHex(seed), cluster, host: listen.host, token, tls });
     this.#etcd = await openEtcdServer({
       ...this.context,
