@@ -20,6 +20,7 @@ import folder, { Offer } from "../support/services/folder-service.ts";
 const MAIN = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
 const BYTES = randomBytes(700_001);
 const SEAL = { as: Offer, entry: "7", readers: [{ organisation: "acme" }] };
+const PLAIN = { plain: true };
 let cluster: TestCluster;
 let gateway: GatewayProcess;
 let db: Connection;
@@ -51,23 +52,23 @@ afterAll(async () => {
 
 test("every kind of source returns, also an empty one and 50 at once", async () => {
   for (const source of [BYTES, new Blob([BYTES]), new Blob([BYTES]).stream(), Readable.from([BYTES])])
-    expect(BYTES.equals(await db.download(await add(db.upload(source))).bytes())).toBe(true);
+    expect(BYTES.equals(await db.download(await add(db.upload(source, PLAIN))).bytes())).toBe(true);
   const names = Array.from({ length: 50 }, (_, length) => "ë".repeat(length));
-  const back = names.map(async (name) => db.download(await add(db.upload(name))).text());
+  const back = names.map(async (name) => db.download(await add(db.upload(name, PLAIN))).text());
   expect(await Promise.all(back)).toEqual(names);
 });
 
 test("refusals and mistakes have their codes, and leave no file", async () => {
-  const file = await add(db.upload(BYTES));
+  const file = await add(db.upload(BYTES, PLAIN));
   const rex = await cluster.client("rex");
   expect(await codeOf(rex.download(file).bytes())).toBe("FORBIDDEN");
-  expect(await codeOf(rex.upload("x"))).toBe("FORBIDDEN");
+  expect(await codeOf(rex.upload("x", PLAIN))).toBe("FORBIDDEN");
   expect(await codeOf(db.download(file).text())).toBe("NOT_TEXT");
   expect(await codeOf(db.download({ ...file, size: 5 }).bytes())).toBe("BAD_ARGUMENT");
   expect(await codeOf(db.download(undefined as never).blob())).toBe("BAD_ARGUMENT");
-  expect(await codeOf(db.upload("x", { type: "pdf" }))).toBe("BAD_ARGUMENT");
-  expect(await codeOf(db.upload(Readable.from(["text"])))).toBe("BAD_ARGUMENT");
-  await expect(db.upload(new ReadableStream(), { signal: AbortSignal.timeout(1) })).rejects.toThrow(
+  expect(await codeOf(db.upload("x", { ...PLAIN, type: "pdf" }))).toBe("BAD_ARGUMENT");
+  expect(await codeOf(db.upload(Readable.from(["text"]), PLAIN))).toBe("BAD_ARGUMENT");
+  await expect(db.upload(new ReadableStream(), { ...PLAIN, signal: AbortSignal.timeout(1) })).rejects.toThrow(
     "timeout",
   );
   // The command `add` takes the sealed bytes of its types as a plain attachment.
@@ -82,7 +83,14 @@ test("refusals and mistakes have their codes, and leave no file", async () => {
       body: new Blob(["x"], { type }),
     });
     expect(await answer.text()).toMatch(/sealed as ofer.*This gateway has received the bytes/);
+    const unstated = await fetch(`${url}/attachments`, { method: "POST", body: "x" });
+    // The gateway knows this from the service's description, and so refuses before it reads the body.
+    expect(await unstated.text()).toContain("?plain=true). This gateway has");
   }
+  await expect(db.upload("x")).rejects.toThrow("?plain=true). Nothing was sent");
+  writeFileSync(pathOf("terms.txt"), "x");
+  expect((await destiny("upload", pathOf("terms.txt"), ...flags())).stderr).toContain("which kind it is");
+  expect((await destiny("upload", pathOf("terms.txt"), "--plain", ...flags())).code).toBe(0);
   await expect(add("Ann Smith" as never)).rejects.toThrow("Nothing was sent");
   await folder(db).erase(file.attachment);
   await expect.poll(() => codeOf(db.download(file).blob()), { timeout: 20_000 }).toBe("NO_ATTACHMENT");
@@ -145,8 +153,8 @@ test("Ctrl-C cancels an upload, and so does a gateway's caller who hangs up", as
   const file = pathOf("large");
   writeFileSync(file, Buffer.alloc(100_000_000));
   for (const [program, ...args] of [
-    [process.execPath, MAIN, "upload", file, ...flags()],
-    ["curl", "--noproxy", "*", "-X", "POST", "-T", file, `${gateway.url}/attachments`],
+    [process.execPath, MAIN, "upload", file, "--plain", ...flags()],
+    ["curl", "--noproxy", "*", "-X", "POST", "-T", file, `${gateway.url}/attachments?plain`],
   ] as const) {
     const before = await count();
     const child = execFile(program, args);
@@ -159,7 +167,7 @@ test("Ctrl-C cancels an upload, and so does a gateway's caller who hangs up", as
 test("the command line fails if its output is cut, or if its input is a folder", async () => {
   const run = (script: string, ...args: string[]) =>
     promisify(execFile)("sh", ["-c", script, pathOf("cut"), process.execPath, MAIN, ...args, ...flags()]);
-  const file = JSON.stringify(await add(db.upload(BYTES.subarray(0, 5_000))));
+  const file = JSON.stringify(await add(db.upload(BYTES.subarray(0, 5_000), PLAIN)));
   await expect(run('ulimit -f 2; "$@" > "$0"', "download", file, "--out", "-")).rejects.toThrow("EFBIG");
   await expect(run('"$@" < .', "upload", "-")).rejects.toThrow("it is a folder");
 });
@@ -167,7 +175,7 @@ test("the command line fails if its output is cut, or if its input is a folder",
 test.each([false, true])(
   "a disclosure proves the content, and a changed one does not (sealed: %s)",
   async (isSealed) => {
-    const file = await (isSealed ? db.upload(BYTES, { seal: SEAL }) : db.upload(BYTES));
+    const file = await (isSealed ? db.upload(BYTES, { seal: SEAL }) : db.upload(BYTES, PLAIN));
     const receipt = await folder(db)
       [isSealed ? "offer" : "add"](file as SealedAttachment)
       .withReceipt();
@@ -211,7 +219,7 @@ test("gateways transfer for HTTP callers, and the manual's nginx passes a large 
   await folder(db).offer(offer);
   expect(body.equals(await fetched(`${urlOf(offer, base)}&label=${JSON.stringify(offer.label)}`))).toBe(true);
 
-  const empty = await fetch(`${cluster.gateways[0]}/attachments`, { method: "POST" });
+  const empty = await fetch(`${cluster.gateways[0]}/attachments?plain=true`, { method: "POST" });
   const added = await fetch(`${cluster.gateways[0]}/call/add`, { method: "POST", body: await empty.text() });
   expect(await fetched(urlOf((await added.json()) as Attachment, cluster.gateways[0]))).toHaveLength(0);
   const described = String(await fetched(`${gateway.url}/openapi.json`));
@@ -220,7 +228,9 @@ test("gateways transfer for HTTP callers, and the manual's nginx passes a large 
 
 test.each([false, true])("curl continues a download, which follows HTTP (sealed: %s)", async (isSealed) => {
   const type = "text/plain; charset=utf-8";
-  const file = await (isSealed ? db.upload(BYTES, { type, seal: SEAL }) : db.upload(BYTES, { type }));
+  const file = await (isSealed
+    ? db.upload(BYTES, { type, seal: SEAL })
+    : db.upload(BYTES, { ...PLAIN, type }));
   await folder(db)[isSealed ? "offer" : "add"](file as SealedAttachment);
   const label = "label" in file ? `&label=${encodeURIComponent(JSON.stringify(file.label))}` : "";
   const url = `${urlOf(file)}${label}&filename=a.txt`;
@@ -266,7 +276,7 @@ test("a page transfers past a wrong gateway, and no download runs script", async
 
   const text = '<svg xmlns="http://www.w3.org/2000/svg"><script>localStorage.ran = 1</script></svg>';
   for (const type of ["text/html", "image/svg+xml"]) {
-    const file = await add(upload(JSON.stringify(text), { type }));
+    const file = await add(upload(JSON.stringify(text), { ...PLAIN, type }));
     const download = `db.download(${JSON.stringify(file)})`;
     for (const action of [
       `${download}.save("a.html")`,

@@ -46,7 +46,7 @@ export async function measureLink({ megabytes, mbit }: Options): Promise<object>
     return { mbit: rounded((8 * megabytes) / seconds), calls: calls.length, p99Millis: rounded(p99) };
   };
   await call();
-  const file = db.upload(blob);
+  const file = db.upload(blob, { plain: true });
   const upload = await besideCalls(file);
   await files(db).keep([await file]);
   const download = await besideCalls(db.download(await file).save("copy"));

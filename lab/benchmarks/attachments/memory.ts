@@ -27,7 +27,9 @@ export async function measureMemory(
   const rises = [gateway ?? process, ...cluster.processes.values()].map(({ pid }) => watchRise(pid));
   if (gateway === undefined) {
     const blob = await openAsBlob(path);
-    const file = await (isSealed ? db.upload(blob, { seal: { as: "file", ...LABEL } }) : db.upload(blob));
+    const file = await (isSealed
+      ? db.upload(blob, { seal: { as: "file", ...LABEL } })
+      : db.upload(blob, { plain: true }));
     await keep(file);
     await db.download(file).save("copy");
   } else {

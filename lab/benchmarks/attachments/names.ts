@@ -62,7 +62,7 @@ export async function measureNames({ count }: Options): Promise<object> {
 
 async function upload(db: Connection, first: number, length: number): Promise<string[]> {
   const names = Array.from({ length }, (_, index) => SURNAME + String(first + index).padStart(10, "0"));
-  const references = await Promise.all(names.map((name) => db.upload(name)));
+  const references = await Promise.all(names.map((name) => db.upload(name, { plain: true })));
   await files(db).keep(references);
   return references.map(({ attachment }) => attachment);
 }

@@ -1,6 +1,8 @@
 import { type Attachment, attachment, collection, command, defineService, sealedAttachment } from "destiny";
 import { z } from "zod";
 
+const Sealed = sealedAttachment("file");
+
 /** Keeps references, or rows that only look like them. */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
@@ -18,7 +20,8 @@ export default defineService({
         rows.delete(id);
       }
     }),
-    keepSealed: command(sealedAttachment("file"), ({ rows }, file) => {
+    keepSealed: command(Sealed, ({ rows }, file) => {
+      Sealed.require(file, { entry: file.label.entry });
       rows.insert(file.attachment, file);
     }),
     note: command(z.array(z.string()), ({ rows }, ids) => {

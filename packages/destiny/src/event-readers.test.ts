@@ -10,7 +10,7 @@ import {
 import { toHex } from "@destiny/core/wire/hex";
 import { ScriptedEvents } from "@destiny/testkit/client/scripted-events";
 import { afterEach, beforeEach, expect, onTestFinished, test, vi } from "vitest";
-import { defineService } from "./define-service.ts";
+import { command, defineService } from "./index.ts";
 import { testService } from "./testing.ts";
 
 beforeEach(() => {
@@ -167,7 +167,10 @@ test("testService lists the roles among the readers, which the service must decl
     roles: ["clerk"],
     initial: () => ({}),
     commands: {
-      tell: (_, role: string, { emit }) => emit("told", 1, { readers: [{ role }, role, { role }] }),
+      tell: command({ anyone: true }, (_, given, { emit }) => {
+        const role = String(given);
+        emit("told", 1, { readers: [{ role }, role, { role }] });
+      }),
     },
   });
   const tested = testService(service);

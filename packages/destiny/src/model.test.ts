@@ -24,7 +24,7 @@ const model = defineModel({
 
 function change({ stock }: StateOf<typeof model>, count: number, { emit }: ContextOf<typeof model>): number {
   stock.set("nails", count);
-  emit("changed", count);
+  emit("changed", count, { anyone: true });
   return count;
 }
 
@@ -39,7 +39,7 @@ const writing = model.part({
       context.schedule<typeof expiry>(1, "reset", 0);
       return change(state, count, context);
     }),
-    mistakes: command(z.null(), ({ stock }, _, { emit, schedule }) => {
+    mistakes: command({ anyone: true }, ({ stock }, _, { emit, schedule }) => {
       schedule(1, "fill", 1);
       // @ts-expect-error: an entry is a number
       stock.set("nails", "1");
@@ -54,8 +54,8 @@ const writing = model.part({
 });
 const reading = model.part({
   queries: {
-    count: query(z.string(), ({ stock }, name) => stock.get(name)),
-    mayFill: (_state, _, context) => isClerk(context),
+    count: query({ anyone: true, argument: z.string() }, ({ stock }, name) => stock.get(name)),
+    mayFill: query({ anyone: true }, (_state, _, context) => isClerk(context)),
   },
 });
 
@@ -126,7 +126,9 @@ test("the attachments of a model give its parts and helpers erase", async () => 
   });
   const drop = (file: Attachment, { erase }: ContextOf<typeof filing>): boolean => erase(file);
   const part = filing.part({
-    commands: { drop: command(attachment(), (_, file, context) => drop(file, context)) },
+    commands: {
+      drop: command({ role: "clerk", argument: attachment() }, (_, file, context) => drop(file, context)),
+    },
   });
   const tested = testService(defineService({ name: "files", ...filing.join(part) }));
   const clerk = tested.user("cal", { roles: ["clerk"] });

@@ -19,23 +19,23 @@ const shop = defineService({
         return log.push(`${user} buys ${count.toFixed()}`);
       },
     ),
-    double: command({ role: "buyer" }, (_state, count: number) => 2 * count),
-    wrapped: (state, _, context) => guarded(state, _, context),
-    plan(_state, _, { schedule }) {
+    double: command({ role: "buyer", argument: z.int() }, (_state, count) => 2 * count),
+    wrapped: command({ anyone: true }, (state, _, context) => guarded(state, _, context)),
+    plan: command({ anyone: true }, (_state, _, { schedule }) => {
       schedule(1, "note");
       schedule(2, "buy", "2");
-    },
+    }),
     note: internal(
       ({ log }, _, { callerName, user, roles }) => void log.push(`${callerName} ${user} ${roles}`),
     ),
   },
   queries: {
     size: query({ role: ["buyer", "clerk"], result: z.int() }, ({ log }) => log.length),
-    me(_state, _, context) {
+    me: query({ anyone: true }, (_state, _, context) => {
       expectTypeOf(context.user).toEqualTypeOf<string | undefined>();
       expectTypeOf(context.roles).toEqualTypeOf<readonly ("buyer" | "clerk")[]>();
       return { ...context };
-    },
+    }),
   },
 });
 
@@ -115,6 +115,33 @@ test("a misspelt, undeclared or missing role is refused at the definition", () =
   expect(() => defineService({ ...common, commands: { guarded } })).toThrow('add roles: ["clerk"]');
   for (const role of [undefined, [], "", [1]])
     expect(() => command({ role: role as never }, () => 1)).toThrow("the member role of command()");
+});
+
+test("a version with roles is refused until each function says who may call it", () => {
+  const first = defineService({ ...common, commands: {} });
+  const forgetful = {
+    ...common,
+    roles: ["clerk"],
+    commands: {
+      guarded,
+      inherited: command(z.null(), guarded),
+      open: command(
+        z.null(),
+        command({ anyone: true }, () => 1),
+      ),
+      later: internal(() => 1),
+      withdraw: command(z.string(), () => 1),
+    },
+    queries: { all: () => 1 },
+  } as const;
+  const message =
+    'shop has roles, but does not say who may call withdraw, all: write withdraw: command({ role: "clerk",';
+  expect(() => testService(defineService(forgetful))).toThrow(message);
+  expect(() =>
+    testService(first).upgrade(defineService({ ...forgetful, version: 2, previous: first })),
+  ).toThrow(message);
+  for (const checks of [{ anyone: true, role: "clerk" }, { anyone: false }, { anyone: undefined }])
+    expect(() => command(checks as never, () => 1)).toThrow("either role or anyone: true");
 });
 
 test("a description has the roles", () => {

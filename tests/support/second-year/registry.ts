@@ -9,7 +9,8 @@ const FEE = 1;
 const Parcel = z.object({ id: z.string(), serial: z.string(), seal: z.string(), owner: z.string(), euros: z.int() });
 const Stored = z.object({ serial: z.string(), seal: z.string(), owner: z.string(), euros: z.int() });
 const toStored = ({ serial, seal, owner, euros }) => ({ serial, seal, owner, euros });
-const Claim = z.object({ id: z.string(), amount: sealed("amount", z.int()), witness: attachment() });
+const Amount = sealed("amount", z.int());
+const Claim = z.object({ id: z.string(), amount: Amount, witness: attachment() });
 
 export default defineService({
   name: "registry",
@@ -26,7 +27,7 @@ export default defineService({
   attachments: { mayDownload: () => true },
   events: { registered: z.object({ id: z.string() }) },
   commands: {
-    load: command(z.array(Parcel), ({ parcels }, rows) => {
+    load: command({ anyone: true, argument: z.array(Parcel) }, ({ parcels }, rows) => {
       for (const row of rows) parcels.insert(row.id, toStored(row));
     }),
     register: command({ role: "clerk", argument: Parcel }, ({ parcels, counts }, parcel, { caller, emit }) => {
@@ -35,13 +36,16 @@ export default defineService({
       emit("registered", { id: parcel.id }, { readers: [caller] });
       return tidy("fee " + FEE);
     }),
-    claim: command(Claim, ({ claims }, claim) => void claims.insert(claim.id, claim)),
-    forget: command(z.string(), ({ claims }, id, { erase }) => void erase(claims.get(id).witness)),
+    claim: command({ anyone: true, argument: Claim }, ({ claims }, claim) => {
+      Amount.require(claim.amount, { entry: claim.id });
+      claims.insert(claim.id, claim);
+    }),
+    forget: command({ anyone: true, argument: z.string() }, ({ claims }, id, { erase }) => void erase(claims.get(id).witness)),
   },
   queries: {
-    claimOf: query(z.string(), ({ claims }, id) => claims.get(id)),
-    count: query(z.string(), ({ counts }, owner) => counts.get(owner) ?? 0),
-    newest: query(z.string(), ({ parcels }, owner) =>
+    claimOf: query({ anyone: true, argument: z.string() }, ({ claims }, id) => claims.get(id)),
+    count: query({ anyone: true, argument: z.string() }, ({ counts }, owner) => counts.get(owner) ?? 0),
+    newest: query({ anyone: true, argument: z.string() }, ({ parcels }, owner) =>
       [...parcels.index("byOwner").keys({ equals: owner, reverse: true, limit: 1 })][0] ?? null),
   },
 });

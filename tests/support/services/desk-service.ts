@@ -11,7 +11,7 @@ const writing = model.part({
     file: command({ role: "clerk", argument: z.string() }, ({ filed }, text, { callerName, user, roles }) =>
       filed.push(`${text}: ${callerName} ${user} ${roles}`),
     ),
-    fileLater: (_state, _, { schedule }) => void schedule(0, "file", "later"),
+    fileLater: command({ anyone: true }, (_state, _, { schedule }) => void schedule(0, "file", "later")),
   },
 });
 const reading = model.part({ queries: { all: query({ role: "clerk" }, ({ filed }) => filed) } });

@@ -1,4 +1,5 @@
-import { command, defineService, event } from "destiny";
+import { command, defineService, event, query } from "destiny";
+import { z } from "zod";
 
 /** Counts each caller's entries, whose events only that caller reads. */
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
@@ -8,9 +9,15 @@ export default defineService({
   initial: () => ({ counts: {} as Record<string, number> }),
   events: { written: event<{ count: number; at: number }>() },
   commands: {
-    skip: ({ counts }, _, { caller }) => (counts[caller] = (counts[caller] ?? 0) + 1),
-    tellEditors: (_, count: number, { emit, callerName: organisation }) =>
-      emit("written", { count, at: 0 }, { readers: [{ role: "editor", organisation }] }),
+    skip: command(
+      { anyone: true },
+      ({ counts }, _, { caller }) => (counts[caller] = (counts[caller] ?? 0) + 1),
+    ),
+    tellEditors: command(
+      { anyone: true, argument: z.int() },
+      (_, count, { emit, callerName: organisation }) =>
+        emit("written", { count, at: 0 }, { readers: [{ role: "editor", organisation }] }),
+    ),
     write: command({ role: "clerk" }, ({ counts }, _, { caller, emit, now }) => {
       const count = (counts[caller] ?? 0) + 1;
       counts[caller] = count;
@@ -19,7 +26,7 @@ export default defineService({
     }),
   },
   queries: {
-    count: ({ counts }, _, { caller }) => counts[caller] ?? 0,
-    caller: (_state, _, { caller }) => caller,
+    count: query({ anyone: true }, ({ counts }, _, { caller }) => counts[caller] ?? 0),
+    caller: query({ anyone: true }, (_state, _, { caller }) => caller),
   },
 });

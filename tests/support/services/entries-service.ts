@@ -1,5 +1,5 @@
 import "zod/compile";
-import { collection, command, defineService } from "destiny";
+import { collection, command, defineService, query } from "destiny";
 import { z } from "zod";
 
 const Entry = z.object({ number: z.int(), amount: z.number() });
@@ -15,7 +15,7 @@ export default defineService({
       .withSums("amount", "displaced"),
   },
   commands: {
-    addAll: command(z.array(Entry), ({ entries }, rows) => {
+    addAll: command({ anyone: true, argument: z.array(Entry) }, ({ entries }, rows) => {
       for (const row of rows) entries.insert(entries.size, entryOf(row, entries.size));
     }),
     add: command({ role: "clerk", argument: Entry }, ({ entries }, row) => {
@@ -23,11 +23,11 @@ export default defineService({
     }),
   },
   queries: {
-    totals: ({ entries }) => ({
+    totals: query({ anyone: true }, ({ entries }) => ({
       count: entries.size,
       amount: entries.sum("amount"),
       displaced: entries.sum("displaced"),
-    }),
+    })),
   },
 });
 

@@ -10,10 +10,14 @@ export default defineService({
   roles: ["clerk", "viewer"],
   collections: { offers: collection(z.object({ price: Price })), prices: collection(Price) },
   commands: {
-    add: command({ role: "clerk" }, (_, text: string) => text),
-    offer: command(z.object({ id: z.string(), price: Price }), ({ offers, prices }, { id, price }) => {
-      offers.set(id, { price });
-      prices.set(id, price);
-    }),
+    add: command({ role: "clerk" }, (_, text) => text),
+    offer: command(
+      { anyone: true, argument: z.object({ id: z.string(), price: Price }) },
+      ({ offers, prices }, { id, price }) => {
+        Price.require(price, { entry: "7" });
+        offers.set(id, { price });
+        prices.set(id, price);
+      },
+    ),
   },
 });

@@ -1,4 +1,4 @@
-import { command, defineService, event } from "destiny";
+import { command, defineService, event, query } from "destiny";
 
 /** A registry whose entries only clerks add. It is JavaScript, so that a page imports it as it is. */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export
@@ -14,7 +14,12 @@ export default defineService({
     }),
   },
   queries: {
-    entries: ({ entries }) => entries,
-    me: (_, __, { caller, callerName, user, roles }) => ({ caller, callerName, user, roles }),
+    entries: query({ anyone: true }, ({ entries }) => entries),
+    me: query({ anyone: true }, (_, __, { caller, callerName, user, roles }) => ({
+      caller,
+      callerName,
+      user,
+      roles,
+    })),
   },
 });

@@ -1,4 +1,4 @@
-import { command, defineService } from "destiny";
+import { command, defineService, query } from "destiny";
 
 /** Counts the entries of clerks, and tells callers who they are. */
 // biome-ignore lint/style/noDefaultExport: a replica loads the default export of the file.
@@ -8,7 +8,11 @@ export default defineService({
   initial: () => ({ count: 0 }),
   commands: { enter: command({ role: "clerk" }, (state) => (state.count += 1)) },
   queries: {
-    who: (_state, _, { callerName, user = null, roles }) => [callerName, user, ...roles],
-    count: ({ count }) => count,
+    who: query({ anyone: true }, (_state, _, { callerName, user = null, roles }) => [
+      callerName,
+      user,
+      ...roles,
+    ]),
+    count: query({ anyone: true }, ({ count }) => count),
   },
 });

@@ -19,9 +19,10 @@ export const bidding = model.part({
   },
 
   queries: {
-    // Everybody gets the sealed prices, and only their readers can open them. A result has room for about 250.
-    newest: ({ tenders }) =>
+    // Every client gets the sealed prices, and only their readers can open them. A result has room for about 250.
+    newest: query({ anyone: true }, ({ tenders }) =>
       [...tenders.entries({ reverse: true, limit: 10 })].map(([id, tender]) => ({ ...tender, id })),
+    ),
 
     // A receipt shows the whole result of its call, so this one has only the caller's own bid.
     ownBid: query(

@@ -39,12 +39,18 @@ export interface TransferOptions extends TransferLimits {
   readonly onProgress?: ((progress: TransferProgress) => void) | undefined;
 }
 
+/** Of an upload. */
+export interface UploadOptions extends TransferOptions {
+  /** Whether the user has said that the bytes are sealed, or that they are plain. */
+  readonly statesKind?: boolean;
+}
+
 type Announcement = ObjectName & { readonly type: string };
 
 /** The ordered operations of uploads. */
 export interface Claims {
   /** Has an upload announced. Gives the object with the id that the caller has got, whose salt may be new. */
-  claim(object: ObjectHead, type: string, limits: TransferLimits): Promise<ObjectHead>;
+  claim(object: ObjectHead, type: string, options: UploadOptions): Promise<ObjectHead>;
   /** Gives the cluster's proven word. Once that is true, the upload is no longer cancelled. */
   isAvailable(announcement: Announcement, limits: TransferLimits): Promise<boolean>;
   /** Gives an unfinished upload up, in the background. */
@@ -69,12 +75,12 @@ export class AttachmentClient {
   }
 
   /** Resolves when a command can take the attachment. An upload that fails is cancelled. */
-  async upload(content: Content, type: string, given: TransferOptions): Promise<ObjectName> {
+  async upload(content: Content, type: string, given: UploadOptions): Promise<ObjectName> {
     const { options, release } = this.#whileOpen(given);
     try {
       options.onProgress?.({ bytes: 0, total: content.size });
       const object = await describeContent(lentChunksOf(content, options.signal));
-      const { id, size, head } = await this.#port.claims.claim(object, type, options);
+      const { id, size, head } = await this.#port.claims.claim(object, type, { ...given, ...options });
       await this.#deliver({ id, size, type, head, read: content.read }, options).catch((error: unknown) => {
         this.#port.claims.cancel(id);
         throw error;

@@ -1,8 +1,8 @@
 // Between what users have and what replicas store: sources, references and sealing.
 import {
+  flawOfPlanned,
   type PlannedUpload,
-  type UploadRule,
-  whyNoneTakes,
+  type UploadChecks,
 } from "@destiny/core/service/values/declared/references";
 import {
   isAttachmentLabel,
@@ -32,8 +32,8 @@ import { padded, unpadded } from "./padding.ts";
 export interface AttachmentAccess {
   readonly attachments: Pick<AttachmentClient, "upload" | "download">;
   readonly sealing?: SealingAccess | undefined;
-  /** The uploads that the running service takes; undefined if it may take any. Only a fresh answer refuses one. */
-  uploads?(isFresh: boolean): Promise<readonly UploadRule[] | undefined>;
+  /** What the running service demands of uploads, as far as that is known. Only a fresh answer refuses one. */
+  uploads?(isFresh: boolean): Promise<UploadChecks | undefined>;
 }
 
 /** The reference to a plain or a sealed attachment. */
@@ -45,6 +45,8 @@ type Source = Content | AsyncIterable<Uint8Array>;
 interface Upload extends TransferOptions {
   readonly type: string;
   readonly seal?: Seal | undefined;
+  /** Says that the bytes are not to be sealed. */
+  readonly plain?: boolean | undefined;
 }
 
 /** Uploads bytes, sealed or as they are. */
@@ -54,7 +56,9 @@ export async function uploadSource(
   options: Upload,
 ): Promise<Reference> {
   const { type, seal, signal } = options;
-  const planned = { sealed: seal?.name, size: "size" in source ? source.size : 0, type };
+  const isPlain = options.plain === true;
+  if (isPlain && seal) throw new AttachmentError("invalid", "an upload is either sealed or plain");
+  const planned = { sealed: seal?.name, isPlain, size: "size" in source ? source.size : 0, type };
   checkUpload(planned.size, type);
   await checkTaken(access, planned);
   const sealed = seal && (await labelAndKeys(seal, access.sealing));
@@ -63,7 +67,10 @@ export async function uploadSource(
   const content = "size" in stored ? stored : await spool(limited(stored));
   try {
     if (content.size !== planned.size) await checkTaken(access, { ...planned, size: content.size });
-    const { id, size } = await access.attachments.upload(content, type, options);
+    const { id, size } = await access.attachments.upload(content, type, {
+      ...options,
+      statesKind: isPlain || seal !== undefined,
+    });
     return { attachment: toHex(id), size, type, ...(sealed && { label: sealed[0] }) };
   } finally {
     await content.close?.();
@@ -106,9 +113,10 @@ export function checkUpload(size: number, type: string): void {
     throw new AttachmentError(size > ATTACHMENT_LIMITS.bytesMax ? "too-large" : "invalid", flaw);
 }
 
-/** Throws an {@link AttachmentError} if no command could take an upload, which replicas would keep all the same. */
+/** Throws an {@link AttachmentError} if an upload lacks its kind, or if no command could take it. */
 export async function checkTaken({ uploads }: AttachmentAccess, upload: PlannedUpload): Promise<void> {
-  const flaw = whyNoneTakes(await uploads?.(false), upload) && whyNoneTakes(await uploads?.(true), upload);
+  const flawBy = async (isFresh: boolean) => flawOfPlanned((await uploads?.(isFresh)) ?? {}, upload);
+  const flaw = (await flawBy(false)) && (await flawBy(true));
   if (flaw !== undefined) throw new AttachmentError("untaken", flaw);
 }
 

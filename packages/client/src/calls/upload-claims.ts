@@ -1,16 +1,18 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import {
+  ANNOUNCE_KIND,
   type Announcement,
   CANCEL_KIND,
   commitmentOf,
   decodeUploadStatus,
   encodeAnnouncement,
+  KIND_REFUSAL,
   lockOf,
   RESERVE_KIND,
 } from "@destiny/core/wire/attachments";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import type { Claims } from "../attachments/attachment-client.ts";
+import type { Claims, UploadOptions } from "../attachments/attachment-client.ts";
 import { AttachmentError } from "../attachments/attachment-error.ts";
 import { type ObjectHead, withNewSalt } from "../attachments/object.ts";
 import type { TransferLimits } from "../attachments/replica-rounds.ts";
@@ -28,6 +30,8 @@ export class UploadClaims implements Claims {
   readonly #execute: Execute;
   readonly #unfinished = new Map<Digest, Announcement>();
   readonly #cancelling = new Set<Promise<unknown>>();
+  /** Whether the replicas have asked for an upload's kind. Before that, they may not know its mark. */
+  #isKindAsked = false;
 
   constructor(caller: Digest, execute: Execute) {
     this.#caller = caller;
@@ -35,13 +39,13 @@ export class UploadClaims implements Claims {
   }
 
   /** Whoever sees an announcement can claim its id first. Then the content gets another id, which is reserved. */
-  async claim(first: ObjectHead, type: string, limits: TransferLimits): Promise<ObjectHead> {
+  async claim(first: ObjectHead, type: string, options: UploadOptions): Promise<ObjectHead> {
     let object = first;
-    let outcome = await this.#announce(object, type, limits);
-    if (hasCode(outcome, OutcomeCode.InvalidArguments)) {
+    let outcome = await this.#announce(object, type, options);
+    if (hasCode(outcome, OutcomeCode.InvalidArguments) && !needsKind(outcome)) {
       object = withNewSalt(first);
-      await this.#reserve(object, type, limits);
-      outcome = await this.#announce(object, type, limits);
+      await this.#reserve(object, type, options);
+      outcome = await this.#announce(object, type, options);
     }
     if (hasCode(outcome, OutcomeCode.Malformed)) throw new AttachmentError("unsupported", UNSUPPORTED);
     resultOf(outcome);
@@ -76,12 +80,12 @@ export class UploadClaims implements Claims {
   async #announce(
     { id, size }: ObjectHead,
     type: string,
-    limits: TransferLimits,
+    options: UploadOptions,
   ): Promise<Outcome | undefined> {
-    limits.signal?.throwIfAborted();
+    options.signal?.throwIfAborted();
     this.#unfinished.set(id, { id, size, type });
     try {
-      const outcome = await this.#execute(encodeAnnouncement({ id, size, type }), limits);
+      const outcome = await this.#ask({ id, size, type }, ANNOUNCE_KIND, options);
       if (outcome?.ok !== true) this.#unfinished.delete(id);
       return outcome;
     } catch (error) {
@@ -92,16 +96,24 @@ export class UploadClaims implements Claims {
   }
 
   /** Each step must have executed before the next one shows its digest. */
-  async #reserve({ id, size }: ObjectHead, type: string, limits: TransferLimits): Promise<void> {
+  async #reserve({ id, size }: ObjectHead, type: string, options: UploadOptions): Promise<void> {
     const lock = lockOf(id, digestOf);
-    for (const digest of [commitmentOf(lock, this.#caller, digestOf), lock]) {
-      const outcome = await this.#execute(
-        encodeAnnouncement({ id: digest, size, type }, RESERVE_KIND),
-        limits,
-      );
-      resultOf(outcome);
-    }
+    for (const digest of [commitmentOf(lock, this.#caller, digestOf), lock])
+      resultOf(await this.#ask({ id: digest, size, type }, RESERVE_KIND, options));
   }
+
+  /** Executes an announcement or a reservation, and repeats it with the upload's kind if the replicas ask for that. */
+  async #ask(upload: Announcement, kind: number, options: UploadOptions): Promise<Outcome | undefined> {
+    const statesKind = options.statesKind === true && this.#isKindAsked;
+    const outcome = await this.#execute(encodeAnnouncement({ ...upload, statesKind }, kind), options);
+    if (statesKind || options.statesKind !== true || !needsKind(outcome)) return outcome;
+    this.#isKindAsked = true;
+    return this.#ask(upload, kind, options);
+  }
+}
+
+function needsKind(outcome: Outcome | undefined): boolean {
+  return outcome?.ok === false && outcome.text === KIND_REFUSAL;
 }
 
 function hasCode(outcome: Outcome | undefined, code: OutcomeCode): boolean {

@@ -27,6 +27,12 @@ const FIRST_LEVEL = {
   spareKeys: 10,
   /** A version comes into force only if it passes `flawOfNewVersion`. This follows the level of the version. */
   checkedVersions: 10,
+  /**
+   * A command fails if it keeps an unchecked sealed argument, cancels another caller's command by an id of its argument,
+   * takes an attachment without a schema, or emits an event without readers in a service with roles. An upload to a
+   * service with sealed attachments states its kind. This follows the level of the version.
+   */
+  guardedCalls: 10,
 } as const;
 
 /**

@@ -44,7 +44,20 @@ export interface Announcement {
   readonly id: Digest;
   readonly size: number;
   readonly type: string;
+  /** Whether the uploader has said that the bytes are sealed, or that they are plain. */
+  readonly statesKind?: boolean | undefined;
 }
+
+/** Precedes the type of an announcement that states its kind. No type has this character. */
+const STATES_KIND = "\0";
+
+/** Why a service with sealed attachments refuses an upload. */
+export const KIND_NEEDED: string =
+  "the service takes sealed attachments, so an upload must say which kind it is: give seal, or give plain if every " +
+  "operator may read the file (plain: true, --plain or ?plain=true)";
+
+/** The same from the replicas. Clients recognise the refusal by this text. */
+export const KIND_REFUSAL: string = `${KIND_NEEDED}. A library that lacks the option plain must be updated`;
 
 /** An attachment never returns to an earlier state of this list. */
 const ATTACHMENT_STATES = ["announced", "available", "taken", "erased", "expired"] as const;
@@ -59,16 +72,25 @@ export interface UploadStatus {
 
 /** The whole operation, with its kind. */
 export function encodeAnnouncement(
-  { id, size, type }: Announcement,
+  { id, size, type, statesKind }: Announcement,
   kind: number = ANNOUNCE_KIND,
 ): Uint8Array {
-  return new Writer(96).u8(kind).digest(id).u48(size).raw(encodeUtf8(type)).finish();
+  return new Writer(96)
+    .u8(kind)
+    .digest(id)
+    .u48(size)
+    .raw(encodeUtf8(statesKind ? STATES_KIND + type : type))
+    .finish();
 }
 
 /** Decodes an announcement, a reservation or a cancellation. Throws {@link DecodeError}. */
 export function decodeAnnouncement(operation: Uint8Array): Announcement {
   const input = new Reader(operation.subarray(1));
-  return { id: input.digest(), size: input.u48(), type: decodeUtf8(input.raw(input.remaining)) };
+  const name = { id: input.digest(), size: input.u48() };
+  const type = decodeUtf8(input.raw(input.remaining));
+  return type.startsWith(STATES_KIND)
+    ? { ...name, type: type.slice(1), statesKind: true }
+    : { ...name, type };
 }
 
 /** The digest that reserves an id, and does not show it. */

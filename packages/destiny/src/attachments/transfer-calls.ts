@@ -38,7 +38,8 @@ export async function upload(
   options: Partial<SealedUploadOptions> = {},
 ): Promise<Reference> {
   try {
-    checkOptionNames(options, { ...TRANSFER_NAMES, type: true, seal: true }, badArgument);
+    checkOptionNames(options, { ...TRANSFER_NAMES, type: true, seal: true, plain: true }, badArgument);
+    if (typeof (options.plain ?? false) !== "boolean") throw badArgument("plain must be true or false");
     const { access, timeoutMillis } = prepare(transport, options);
     const ownType = typeof source === "string" ? "text/plain" : source instanceof Blob && source.type;
     const type = options.type || ownType || UNKNOWN_TYPE;
@@ -162,8 +163,7 @@ function prepare(
   if (!(typeof timeoutMillis === "number" && timeoutMillis > 0))
     throw badArgument("timeoutMillis must be a positive number");
   const uploads = async (isFresh: boolean) =>
-    (await sealing?.checks?.(isFresh, { timeoutMillis, signal: options.signal }).catch(unlessRefused))
-      ?.uploads;
+    sealing?.checks?.(isFresh, { timeoutMillis, signal: options.signal }).catch(unlessRefused);
   return { access: { attachments: attachments.client(), sealing, uploads }, timeoutMillis };
 }
 

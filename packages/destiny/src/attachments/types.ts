@@ -19,6 +19,11 @@ export interface TransferOptions {
 export interface UploadOptions extends TransferOptions {
   /** The media type. By default a Blob's own, `text/plain` for text, and otherwise `application/octet-stream`. */
   readonly type?: string | undefined;
+  /**
+   * Says that every replica's operator may read the file. If the service takes sealed attachments, each upload needs
+   * this option or `seal`.
+   */
+  readonly plain?: boolean | undefined;
 }
 
 /** Of an upload that is encrypted before it leaves. */

@@ -337,13 +337,15 @@ describe("uploads", () => {
     const { db, mayUpload } = open({
       show: command(type({ images: type(Image).array(), note: "unknown" }), () => 1),
       note: command(z.object({ id: z.string().refine(Boolean), lot: Tree }), () => 1),
-      close: () => 1,
+      close: (_state: object, _argument: unknown) => 1,
       expire: internal(attachment(), () => 1),
     });
-    const image = { type: "image/png" };
+    const image = { type: "image/png", plain: true };
     for (const [upload, cause] of [
-      [() => open({}).db.upload("x"), "is not sealed, only an attachment sealed as offer"],
-      [() => db.upload("x"), "of the type text/plain, only image/*"],
+      [() => db.upload("abc", { type: "image/png" }), "must say which kind it is"],
+      [() => db.upload("abc", { type: "image/png", plain: false }), "must say which kind it is"],
+      [() => open({}).db.upload("x", { plain: true }), "is not sealed, only an attachment sealed as offer"],
+      [() => db.upload("x", { plain: true }), "of the type text/plain, only image/*"],
       [() => db.upload("four", image), "more than 3 bytes"],
       [() => db.upload(new Blob(["four"]).stream(), image), "more than 3 bytes"],
       [() => db.upload("x", { seal: { ...seal, as: "ofer" } }), "sealed as ofer"],
@@ -353,6 +355,7 @@ describe("uploads", () => {
       expect(error).toMatchObject({ code: "BAD_ARGUMENT", message: expect.stringContaining(cause) });
       expect(error.message).toContain("Nothing was sent");
     }
+    await expect(db.upload("x", { seal, plain: true })).rejects.toThrow("either sealed or plain");
     expect(mayUpload).not.toHaveBeenCalled();
     await db.upload("abc", image);
     await db.upload("ten bytes.", { seal });
@@ -365,8 +368,7 @@ describe("uploads", () => {
   });
 
   const Inner = z.object({ file: attachment() });
-  test.each<[string, StandardSchema | undefined]>([
-    ["no schema", undefined],
+  test.each<[string, StandardSchema]>([
     ["another library", { "~standard": { ...Inner["~standard"], vendor: "other" }, pipe: String } as never],
     ["a conversion", z.unknown().transform((given) => Inner.parse(given))],
     ["a refinement", z.looseObject({}).refine((given) => Inner.safeParse(given).success)],
@@ -378,20 +380,15 @@ describe("uploads", () => {
       ),
     ],
     ["Zod within ArkType", type(Inner)],
-  ])("a command with %s may take any, and is named in a warning", async (_, schema) => {
-    const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-    onTestFinished(() => warn.mockRestore());
-    open({});
-    expect(warn).not.toHaveBeenCalled();
-    const run = (_state: object, _argument: unknown) => 1;
-    const { ann, db } = open({ add: schema ? command(schema, run) : run });
-    expect(await Object(ann).add({ file: await db.upload("x") })).toBe(1);
-    expect(warn).toHaveBeenCalledWith(expect.stringContaining("its option seal: add. "), "DestinyWarning");
+  ])("a command with %s may take any upload that says its kind", async (_, schema) => {
+    const { ann, db } = open({ add: command(schema, () => 1) });
+    expect(await Object(ann).add({ file: await db.upload("x", { plain: true }) })).toBe(1);
+    await expect(db.upload("x")).rejects.toThrow("must say which kind it is");
   });
 
   test("a refused call says which bytes have left", async () => {
     const { ann, db } = open({ add: command(attachment(), () => 1), check: command(z.string(), () => 1) });
-    const paper = await db.upload("x");
+    const paper = await db.upload("x", { plain: true });
     const uploaded = `have already received the bytes of the attachment ${paper.attachment}`;
     const error = await ann.offer(paper as never).catch((thrown) => thrown);
     expect(error.message).toContain(uploaded);

@@ -1,6 +1,14 @@
 import { expect, test } from "vitest";
 import { z } from "zod";
-import { type Attachment, attachment, collection, command, defineService, internal } from "../index.ts";
+import {
+  type Attachment,
+  attachment,
+  collection,
+  command,
+  defineService,
+  internal,
+  query,
+} from "../index.ts";
 import { attachmentsOf, testId, testService } from "../testing.ts";
 
 const Pdf = attachment({ maxBytes: 10, types: ["application/pdf", "image/*"] });
@@ -15,18 +23,32 @@ const folders = defineService({
       file.uploader === caller || (roles.includes("auditor") && files.has(file.attachment)),
   },
   commands: {
-    add: command(z.object({ list: z.array(Pdf), note: z.unknown().optional() }), ({ files }, { list }) => {
-      for (const file of list) files.set(file.attachment, { file });
-    }),
-    addBriefly: command(Pdf, (_, file, { schedule, now }) => void schedule(now + 1_000, "expire", file)),
+    add: command(
+      { anyone: true, argument: z.object({ list: z.array(Pdf), note: z.unknown().optional() }) },
+      ({ files }, { list }) => {
+        for (const file of list) files.set(file.attachment, { file });
+      },
+    ),
+    addBriefly: command(
+      { anyone: true, argument: Pdf },
+      (_, file, { schedule, now }) => void schedule(now + 1_000, "expire", file),
+    ),
     expire: internal(Pdf, (_, file, context) => ({ ...context }).erase(file)),
-    eraseGiven: (_, given: { deep: Attachment[] }, { erase }) => given.deep.map((file) => erase(file)),
+    eraseGiven: command({ anyone: true }, (_, given, { erase }) =>
+      (given as { deep: Attachment[] }).deep.map((file) => erase(file)),
+    ),
     purge: command({ role: "auditor", argument: z.array(Taken) }, (_, list, { erase }) =>
       list.map((file) => erase(file)),
     ),
-    mixed: command(z.object({ old: Taken, next: z.optional(Pdf), note: z.unknown().optional() }), () => null),
+    mixed: command(
+      {
+        anyone: true,
+        argument: z.object({ old: Taken, next: z.optional(Pdf), note: z.unknown().optional() }),
+      },
+      () => null,
+    ),
   },
-  queries: { echo: (_, file: Attachment) => file },
+  queries: { echo: query({ anyone: true, argument: Pdf }, (_, file) => file) },
 });
 const BANNED = testId("banned");
 
@@ -50,7 +72,7 @@ test("the service decides who uploads and downloads, and a query takes nothing",
   await ann.add({ list: [file] });
   const callers = [ann, bob, tested.user("eve", { roles: ["auditor"] })];
   expect(await Promise.all(callers.map((each) => read(each, file)))).toEqual(["terms", "FORBIDDEN", "terms"]);
-  await expect(attachmentsOf(tested.client("banned")).upload("x")).rejects.toMatchObject({
+  await expect(attachmentsOf(tested.client("banned")).upload("x", { type: "image/png" })).rejects.toMatchObject({
     code: "FORBIDDEN",
   });
 });
@@ -60,7 +82,9 @@ test("a seen reference reaches no command, with or without a schema", async () =
   const file = await upload();
   await ann.add({ list: [file] });
   await expect(bob.add({ list: [file] })).rejects.toThrow("was not uploaded by this caller");
-  await expect(bob.eraseGiven({ deep: [file] })).rejects.toThrow("was not uploaded by this caller");
+  await expect(bob.eraseGiven({ deep: [file] })).rejects.toThrow(
+    "takes only what it declares with attachment()",
+  );
   await expect(bob.add({ list: [], note: file })).rejects.toThrow("where the schema declares none");
   await expect(bob.eraseGiven({ deep: [{ ...file, size: -1 }] })).rejects.toThrow("must be the reference");
 });
@@ -72,7 +96,7 @@ test("a command erases by a reference that it does not take, which opens no othe
   await ann.add({ list: [file] });
   await expect(bob.mixed({ old: file, next: file })).rejects.toThrow("was not uploaded by this caller");
   await expect(bob.mixed({ old: file, note: file })).rejects.toThrow("where the schema declares none");
-  await expect(ann.eraseGiven({ deep: [file] })).rejects.toThrow("attachment({ taken: true })");
+  await expect(ann.add({ list: [file] })).rejects.toThrow("attachment({ taken: true })");
   const listed = { ...file, uploader: testId("ann") };
   const eve = tested.user("eve", { roles: ["auditor"] });
   await expect(eve.purge([file.attachment as never])).rejects.toThrow("expected the reference");
@@ -84,8 +108,11 @@ test("a command erases by a reference that it does not take, which opens no othe
 
 test("the schema limits size and type, and one upload fills one place", async () => {
   const { ann, upload } = open();
-  await expect(ann.add({ list: [await upload("eleven bytes")] })).rejects.toThrow("may have 10");
-  await expect(ann.add({ list: [await upload("x", "text/html")] })).rejects.toThrow(
+  await expect(upload("eleven bytes"), "although a command has no schema").rejects.toThrow(
+    "more than 10 bytes",
+  );
+  await expect(ann.add({ list: [{ ...(await upload()), size: 11 }] })).rejects.toThrow("may have 10");
+  await expect(ann.add({ list: [{ ...(await upload()), type: "text/html" }] })).rejects.toThrow(
     "must have application/pdf or",
   );
   const image = await upload("x", "Image/PNG; a=b");

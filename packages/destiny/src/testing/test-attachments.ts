@@ -2,8 +2,7 @@ import { AttachmentError } from "@destiny/client/attachments/attachment-error";
 import { chunksOf } from "@destiny/client/attachments/content";
 import { describeContent } from "@destiny/client/attachments/object";
 import type { AttachmentAccess } from "@destiny/client/attachments/references";
-import { resultOf } from "@destiny/client/calls/operation-result";
-import { encodeAnnouncement } from "@destiny/core/wire/attachments";
+import { UploadClaims } from "@destiny/client/calls/upload-claims";
 import type { User } from "@destiny/core/wire/clients/user-id";
 import type { TestReplica } from "./test-replica.ts";
 
@@ -14,14 +13,18 @@ export function testAttachments(
   user?: User,
 ): AttachmentAccess["attachments"] {
   return {
-    async upload(content, type, { signal, onProgress }) {
+    async upload(content, type, options) {
+      const { signal, onProgress } = options;
+      const claims = new UploadClaims(
+        replica.callerOf(key, user),
+        async (operation) => replica.execute(operation, key, user).outcome,
+      );
       const chunks: Uint8Array[] = [];
       for await (const chunk of chunksOf(content)) {
         signal?.throwIfAborted();
         chunks.push(new Uint8Array(chunk));
       }
-      const { id, size } = await describeContent(chunks);
-      resultOf(replica.execute(encodeAnnouncement({ id, size, type }), key, user).outcome);
+      const { id, size } = await claims.claim(await describeContent(chunks), type, options);
       replica.hold(id, chunks);
       onProgress?.({ bytes: size, total: size });
       return { id, size };

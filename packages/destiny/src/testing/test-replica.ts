@@ -3,7 +3,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
 import type {
   ScheduledCommand,
@@ -97,6 +97,7 @@ export class TestReplica {
   readonly #founding: Json | undefined;
   readonly #realm: boolean | undefined;
   #version: TestedVersion;
+  readonly #parameters = { featureLevel: NEWEST_FEATURE_LEVEL, versionLevel: NEWEST_FEATURE_LEVEL };
   readonly #schedule = new Schedule(entriesInMemory());
   readonly #attachments = new AttachmentTable({
     self: 0,
@@ -121,6 +122,7 @@ export class TestReplica {
   constructor(version: ServiceVersion, { founding, now, names, realm }: TestSetup) {
     // A built file may hold a version that is in force, from which a test upgrades.
     if (sourceOf(version) === undefined) refuseFlaw([version]);
+    else this.#parameters.versionLevel = OLDEST_FEATURE_LEVEL;
     this.clientNames = names;
     this.#now = now;
     this.#founding = founding;
@@ -147,7 +149,7 @@ export class TestReplica {
     this.#runner = new OperationRunner({
       attachments: this.#attachments,
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
-      parameters: { featureLevel: NEWEST_FEATURE_LEVEL },
+      parameters: this.#parameters,
       clientPolicy: {
         names: new Map(Object.entries(names).map(([id, name]) => [digestOf(encodeUtf8(id)), name])),
       },
@@ -168,7 +170,7 @@ export class TestReplica {
 
   /** What clients check their calls and uploads against. */
   get checks(): ServiceChecks {
-    return this.#version.checks;
+    return this.#version.checksAt(this.#parameters.versionLevel);
   }
 
   get now(): number {
@@ -214,6 +216,7 @@ export class TestReplica {
     for (const warning of warningsOfSealed(present(lineOf(next)[place], "the running version"), next))
       process.emitWarning(warning, "DestinyWarning");
     this.#version = version;
+    this.#parameters.versionLevel = NEWEST_FEATURE_LEVEL;
     this.#dropped.watch(service.state);
     this.#guarded(() => this.#dropped.afterUpgrade(next.version, service.state));
   }
@@ -249,7 +252,7 @@ export class TestReplica {
 
   /** Runs an operation of the caller with this name. */
   execute(operation: Uint8Array, name: string, user?: User): Ended {
-    const caller = this.#callerOf(name, user);
+    const caller = this.callerOf(name, user);
     return this.#guarded(() => {
       const ended = this.#run(operation, { caller, user }, false);
       if (this.#command !== undefined) this.#dropped.afterCommand(this.#command, this.#service.state);
@@ -269,7 +272,7 @@ export class TestReplica {
     name: string,
     user?: User,
   ): { answer: readonly Uint8Array[] | DownloadRefusal; error: unknown } {
-    const caller = this.#callerOf(name, user);
+    const caller = this.callerOf(name, user);
     const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time: this.#now };
     const nameOf = (uploader: Digest): string => present(this.#names.get(uploader), "an uploader's name");
     const refusal = this.#guarded(() => this.#runner.attachments?.refusalOfDownload(id, occasion, nameOf));
@@ -277,7 +280,8 @@ export class TestReplica {
     return { answer: refusal ?? this.#contents.get(id) ?? "unknown", error: this.#thrown };
   }
 
-  #callerOf(name: string, user: User | undefined): Digest {
+  /** The id of the caller with this name. */
+  callerOf(name: string, user: User | undefined): Digest {
     const caller = user ? userIdOf(user.organisation, user.user, digestOf) : digestOf(encodeUtf8(name));
     this.#names.set(caller, name);
     return caller;
@@ -393,6 +397,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     user: inner.user,
     isScheduled: inner.isScheduled,
     featureLevel: inner.featureLevel,
+    versionLevel: inner.versionLevel,
     isOrdered: inner.isOrdered,
     work: inner.work,
     reserve: inner.reserve,
@@ -401,7 +406,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     now: () => inner.now(),
     emit: (event) => inner.emit(event),
     schedule: (at, command) => inner.schedule(at, command),
-    cancel: (number) => cancelThrough(inner, number),
+    cancel: (number, isOwnOnly) => cancelThrough(inner, number, isOwnOnly),
     takeAttachment: (reference) => withAttachments(inner).takeAttachment(reference),
     eraseAttachment: (id) => withAttachments(inner).eraseAttachment(id),
     check() {

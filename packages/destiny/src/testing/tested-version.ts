@@ -31,14 +31,14 @@ export class TestedVersion {
     this.#imported = imported;
     this.service = inRealm ?? imported.create();
     this.#check = inRealm && new DependenceCheck(inRealm);
-    const warning = imported.warningOfUploads?.();
-    if (warning !== undefined) process.emitWarning(warning, "DestinyWarning");
   }
 
   /** What clients check their calls and uploads against. */
-  get checks(): ServiceChecks {
+  checksAt(versionLevel: number): ServiceChecks {
     this.#checks ??= {
-      ...checksOf(this.#imported as Pick<Service, "describe">),
+      ...checksOf({
+        describe: () => (this.#imported as Required<Service & ServiceVersion>).describe(versionLevel),
+      }),
       version: this.#imported.version,
     };
     return this.#checks;

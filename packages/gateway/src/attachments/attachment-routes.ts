@@ -21,7 +21,7 @@ import { HttpError, httpErrorOfOutcome, RETRY_HEADERS, toSentence } from "../htt
 import { refuseEncoding } from "../http/read-body.ts";
 import { readJsonBody } from "../http/read-json.ts";
 import { destroyWhenStalled } from "../http/stall.ts";
-import { badQuery, queryOf, wholeNumberOf } from "../http/target.ts";
+import { badQuery, flagOf, queryOf, wholeNumberOf } from "../http/target.ts";
 import { addressOf } from "../http/trusted-proxies.ts";
 import { dispositionOf, selectionOf } from "./download-headers.ts";
 import { servedContentOf } from "./served-content.ts";
@@ -82,7 +82,7 @@ export async function attachmentRoute(
 function uploadsOf({ backend }: RouteContext): NonNullable<AttachmentAccess["uploads"]> {
   return async (isFresh) => {
     if (isFresh) await backend.refreshService?.();
-    return backend.service().uploads;
+    return backend.service();
   };
 }
 
@@ -109,16 +109,18 @@ async function upload(request: IncomingMessage, access: AttachmentAccess): Promi
       "Send the file itself as the body, and no form: curl --data-binary @FILE.",
     );
   refuseEncoding(request);
-  const seal = objectIn("seal", queryOf(request, ["seal"]).seal);
+  const query = queryOf(request, ["seal", "plain"]);
+  const seal = objectIn("seal", query.seal);
+  const plain = flagOf("plain", query.plain);
   const size = Number(length ?? ATTACHMENT_LIMITS.bytesMax);
   checkUpload(size, type);
-  await checkTaken(access, { sealed: seal?.name, size: Number(length ?? 0), type });
+  await checkTaken(access, { sealed: seal?.name, isPlain: plain, size: Number(length ?? 0), type });
   const { signal, end } = begin(request, size);
   allowSlowBody(request, 2 * size);
   try {
     const body = counted(request.iterator({ destroyOnReturn: false }));
     return json(
-      await uploadSource(access, body, { type, seal, signal, timeoutMillis: STALL_MILLIS }),
+      await uploadSource(access, body, { type, seal, plain, signal, timeoutMillis: STALL_MILLIS }),
       {},
       201,
     );

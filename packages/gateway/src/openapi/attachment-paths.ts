@@ -22,6 +22,12 @@ const upload = operation(
   {
     parameters: [
       parameter("query", "seal", STRING_SCHEMA, "Seals the bytes: JSON with name, entry and readers."),
+      parameter(
+        "query",
+        "plain",
+        { type: "boolean" },
+        "Leaves the bytes readable. A service with sealed attachments needs this or seal.",
+      ),
     ],
     requestBody: { required: true, content: BYTES },
   },

@@ -1,7 +1,7 @@
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import type { ExecutedParts } from "@destiny/core/replica/reads/state-queries";
 import { decodeEvent } from "@destiny/core/replica/state/events/event-questions";
-import { ID_PREFIX } from "@destiny/core/service/calling/call-context";
+import { ID_PREFIX } from "@destiny/core/service/calling/scheduled-ids";
 import { callIdOf } from "@destiny/core/service/interface/call-id";
 import { decodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { readFailure } from "@destiny/core/service/values/failure-details";

@@ -217,11 +217,8 @@ async function sendServiceId(program: Program): Promise<never> {
 async function sendFoundingFacts(program: Program): Promise<void> {
   const modules = modulesOf(present(process.argv[1], "the program's file"));
   noteModules(program, modules);
-  const warnings = [
-    checkForFounding(program, modules),
-    "warningOfUploads" in program ? program.warningOfUploads?.() : undefined,
-  ];
-  for (const warning of warnings) if (warning !== undefined) process.send?.({ warning });
+  const warning = checkForFounding(program, modules);
+  if (warning !== undefined) process.send?.({ warning });
   if ("previous" in program && program.previous)
     process.send?.({ effects: describeEffects([program.previous, program]) });
   const flaw = isInstance(program) ? null : flawOfNewVersion(lineOf(program).slice(-2));

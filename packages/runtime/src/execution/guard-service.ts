@@ -1,5 +1,6 @@
 import type { Level } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
+import { versionLevelOf } from "@destiny/core/parameters";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
 import { type StateOrigin, tellLevel } from "@destiny/core/service/interface/tell-level";
 import { originalOf } from "@destiny/core/service/values/original-error";
@@ -68,7 +69,9 @@ export function guardService(
     };
   return {
     ...(service.id === undefined ? {} : { id: service.id }),
-    ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
+    ...(service.describe !== undefined && {
+      describe: service.describe.bind(service, versionLevelOf(levels)),
+    }),
     ...(service.mayReadEvents && {
       mayReadEvents: (client, filter) =>
         observed("mayReadEvents", () =>

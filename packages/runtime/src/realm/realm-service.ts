@@ -98,8 +98,8 @@ export class RealmService implements Service {
     this.#localUnits = 0;
   }
 
-  describe(): ServiceDescription {
-    return this.#runLocally(() => present(this.#inner.describe?.(), "a description"));
+  describe(versionLevel?: number): ServiceDescription {
+    return this.#runLocally(() => present(this.#inner.describe?.(versionLevel), "a description"));
   }
 
   #enterRole(role: Role): Evaluation {

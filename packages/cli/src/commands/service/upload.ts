@@ -3,8 +3,8 @@ import { access, constants, stat } from "node:fs/promises";
 import { extname } from "node:path";
 import { UNKNOWN_TYPE } from "@destiny/client/attachments/media-types";
 import { errorText } from "@destiny/core/kernel/thrown";
-import { whyNoneTakes } from "@destiny/core/service/values/declared/references";
-import { Command } from "commander";
+import { flawOfPlanned } from "@destiny/core/service/values/declared/references";
+import { Command, Option } from "commander";
 import type { SealedUploadOptions, UploadSource } from "destiny";
 import { flawByGateways } from "../../client/gateway-facts.ts";
 import { withProgress } from "../../client/transfer-progress.ts";
@@ -16,7 +16,7 @@ import { printable, writeJson } from "../../output/user-text.ts";
 
 const EXAMPLES = `
 Examples:
-  destiny upload terms.pdf --dir cluster --key acme.key > terms.json
+  destiny upload terms.pdf --plain --dir cluster --key acme.key > terms.json
   destiny upload offer.pdf --seal offer --entry 7 --reader acme:buyer --reader globex --dir cluster --key globex.key
 
 The reference is printed as JSON. Pass it to a command within an hour, with the same key.`;
@@ -37,6 +37,7 @@ const TYPES: Readonly<Record<string, string>> = {
 
 interface Options extends ClientOptions {
   readonly type?: string;
+  readonly plain?: true;
   readonly seal?: string;
   readonly entry?: string;
   readonly reader?: readonly string[];
@@ -50,6 +51,12 @@ export function uploadCommand(): Command {
     .option(
       "--type <type>",
       "the media type; by default that of a common extension, or application/octet-stream",
+    )
+    .addOption(
+      new Option(
+        "--plain",
+        "leave the file readable for every operator; a service with sealed attachments needs this or --seal",
+      ).conflicts(["seal", "entry", "reader"]),
     )
     .option(
       "--seal <name>",
@@ -66,14 +73,19 @@ export function uploadCommand(): Command {
 }
 
 async function upload(file: string, options: Options): Promise<void> {
-  const given = { type: options.type ?? TYPES[extname(file).toLowerCase()], ...sealOf(options) };
+  const given = {
+    type: options.type ?? TYPES[extname(file).toLowerCase()],
+    plain: options.plain,
+    ...sealOf(options),
+  };
   const source = await sourceOf(file);
   const planned = {
     sealed: options.seal,
+    isPlain: options.plain === true,
     size: source instanceof Blob ? source.size : 0,
     type: given.type || UNKNOWN_TYPE,
   };
-  const flaw = await flawByGateways(options, ({ uploads }) => whyNoneTakes(uploads, planned));
+  const flaw = await flawByGateways(options, (service) => flawOfPlanned(service, planned));
   if (flaw !== undefined) throw new UsageError(printable(`${flaw}. Nothing was sent`));
   await writeJson(
     await useConnection(options, (db) => withProgress((each) => db.upload(source, { ...each, ...given }))),

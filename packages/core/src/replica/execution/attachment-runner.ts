@@ -1,5 +1,7 @@
 import type { Digest } from "../../kernel/ids.ts";
+import { versionLevelOf } from "../../parameters.ts";
 import { ATTACHMENT_ANSWERS, ATTACHMENT_QUESTIONS } from "../../service/interface/attachment-questions.ts";
+import { isGuarded } from "../../service/interface/invocation.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import {
   type Announcement,
@@ -7,6 +9,7 @@ import {
   decodeAnnouncement,
   encodeUploadStatus,
   flawOfUpload,
+  KIND_REFUSAL,
 } from "../../wire/attachments.ts";
 import { type Outcome, OutcomeCode, sameBytes } from "../../wire/clients/reply.ts";
 import { toHex } from "../../wire/hex.ts";
@@ -14,16 +17,17 @@ import { unlessMalformed } from "../../wire/reader.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { type AttachmentRecord, isGone } from "../state/attachments/attachment-records.ts";
 import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
-import type { CommandQuota } from "../state/quota/state-quota.ts";
-import type { Occasion } from "./invocation/occasion.ts";
+import type { InvocationOptions, Occasion } from "./invocation/occasion.ts";
 
 /** Why a replica does not give out an attachment. "erased" includes an expired upload. */
 export type DownloadRefusal = "unknown" | "erased" | "forbidden";
 
+type Options = Pick<InvocationOptions, "quota" | "parameters">;
 type RunQuery = (query: Uint8Array, occasion: Occasion) => Outcome | null;
 
 const YES = encodeUtf8(JSON.stringify(ATTACHMENT_ANSWERS.yes));
 const NO = encodeUtf8(JSON.stringify(ATTACHMENT_ANSWERS.no));
+const NEEDS_KIND = encodeUtf8(JSON.stringify(ATTACHMENT_ANSWERS.needsKind));
 const DONE: Outcome = { ok: true, result: new Uint8Array(0) };
 const TOO_MANY: Outcome = {
   ok: false,
@@ -41,12 +45,12 @@ export function isAboutUpload(operation: Uint8Array): boolean {
 /** Executes announcements, reservations and cancellations, and asks the service who may upload and download. */
 export class AttachmentRunner {
   readonly #table: AttachmentTable;
-  readonly #quota: CommandQuota | undefined;
+  readonly #options: Options;
   readonly #runQuery: RunQuery;
 
-  constructor(table: AttachmentTable, quota: CommandQuota | undefined, runQuery: RunQuery) {
+  constructor(table: AttachmentTable, options: Options, runQuery: RunQuery) {
     this.#table = table;
-    this.#quota = quota;
+    this.#options = options;
     this.#runQuery = runQuery;
   }
 
@@ -54,7 +58,9 @@ export class AttachmentRunner {
   run(operation: Uint8Array, occasion: Occasion): Outcome | null {
     const announcement = unlessMalformed(() => decodeAnnouncement(operation));
     if (announcement === null) return { ok: false, code: OutcomeCode.Malformed };
-    const flaw = flawOfUpload(announcement);
+    // To a version that is not guarded, the mark is a part of an invalid type.
+    const isMarkUnknown = announcement.statesKind === true && !this.#isGuarded;
+    const flaw = flawOfUpload(isMarkUnknown ? { ...announcement, type: "" } : announcement);
     if (flaw !== null) return { ok: false, code: OutcomeCode.InvalidArguments, text: flaw };
 
     if (operation[0] === OperationKind.Announce) return this.#announce(announcement, occasion);
@@ -83,6 +89,10 @@ export class AttachmentRunner {
     return answer?.ok === true && sameBytes(answer.result, YES) ? null : "forbidden";
   }
 
+  get #isGuarded(): boolean {
+    return isGuarded({ versionLevel: versionLevelOf(this.#options.parameters ?? {}) });
+  }
+
   #announce(announcement: Announcement, occasion: Occasion): Outcome | null {
     const { caller } = occasion;
     const known = this.#table.get(announcement.id);
@@ -91,7 +101,7 @@ export class AttachmentRunner {
       return refusalOfId(announcement.id, "is reserved by another caller");
 
     return this.#ifPermitted(announcement, occasion, (now) => {
-      this.#quota?.commitUpload();
+      this.#options.quota?.commitUpload();
       return { ok: true, result: encodeUploadStatus(this.#table.announce(announcement, caller, now)) };
     });
   }
@@ -104,8 +114,11 @@ export class AttachmentRunner {
     return this.#refusalOfService(upload, occasion) ?? this.#lackOfRoom(upload, caller) ?? act(time);
   }
 
-  #refusalOfService({ size, type }: Announcement, occasion: Occasion): Outcome | null {
-    const answer = this.#ask(ATTACHMENT_QUESTIONS.mayUpload, { size, type }, occasion);
+  #refusalOfService({ size, type, statesKind }: Announcement, occasion: Occasion): Outcome | null {
+    const doubt = this.#isGuarded && statesKind !== true && { lacksKind: true };
+    const answer = this.#ask(ATTACHMENT_QUESTIONS.mayUpload, { size, type, ...doubt }, occasion);
+    if (answer?.ok === true && sameBytes(answer.result, NEEDS_KIND))
+      return { ok: false, code: OutcomeCode.InvalidArguments, text: KIND_REFUSAL };
     if (answer?.ok === false && answer.code !== OutcomeCode.Malformed) return answer;
     if (answer?.ok === true && sameBytes(answer.result, YES)) return null;
     const isDeclared = answer?.ok === true && sameBytes(answer.result, NO);
@@ -118,7 +131,7 @@ export class AttachmentRunner {
   #lackOfRoom({ id, size }: Announcement, caller: Digest): Outcome | null {
     const text = this.#table.excessOf(caller, size);
     if (text !== null) return { ok: false, code: OutcomeCode.QuotaExceeded, text };
-    return this.#quota?.refusalOfUpload(caller, id, size + ATTACHMENT_LIMITS.recordBytes) ?? null;
+    return this.#options.quota?.refusalOfUpload(caller, id, size + ATTACHMENT_LIMITS.recordBytes) ?? null;
   }
 
   /** Like a scheduled command, the question comes from no client, and so may name an internal function. */

@@ -107,7 +107,7 @@ export class OperationRunner {
     this.work = this.#invocation.work;
     this.attachments =
       options.attachments &&
-      new AttachmentRunner(options.attachments, options.quota, (query, occasion) =>
+      new AttachmentRunner(options.attachments, options, (query, occasion) =>
         this.runOne(query, occasion, 0),
       );
   }

@@ -1,6 +1,6 @@
 import { checkOptionNames } from "../../kernel/options.ts";
 import { ATTACHMENT_LIMITS, type Attachment } from "../../wire/attachments.ts";
-import { type Invocation, withAttachments } from "../interface/invocation.ts";
+import { type Invocation, isGuarded, withAttachments } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import {
   type Declaration,
@@ -100,8 +100,8 @@ export function withoutTaken(
 }
 
 /**
- * Takes the references that a client has `sent`, and those that the command's schema has `found`, if it has a
- * schema. So no reference reaches a command unchecked, and none is kept that the schema has dropped.
+ * Takes the references that a client has `sent`, and those that the command's schema has `found`. Without `found`,
+ * every place takes one. So no reference reaches a command unchecked, and none is kept that the schema has dropped.
  */
 export function takeReferences(
   sent: readonly Attachment[],
@@ -113,10 +113,7 @@ export function takeReferences(
     if (declaration.kind === "attachment")
       declared.set(nameOf(value as Attachment), copyOf(value as Attachment));
   const stray = found && sent.find((reference) => !declared.has(nameOf(reference)));
-  if (stray)
-    throw new InvalidArguments(
-      `the attachment ${stray.attachment} is at a place where the schema declares none`,
-    );
+  if (stray) throw strayError(stray, invocation);
   for (const reference of sent) declared.delete(nameOf(reference));
   for (const reference of [...sent, ...declared.values()]) {
     if (invocation === undefined)
@@ -125,6 +122,11 @@ export function takeReferences(
     const refusal = withAttachments(invocation).takeAttachment(reference);
     if (refusal !== null) throw new InvalidArguments(`the attachment ${reference.attachment} ${refusal}`);
   }
+}
+
+function strayError({ attachment: id }: Attachment, invocation: Invocation | undefined): Error {
+  const step = isGuarded(invocation) ? ": a command takes only what it declares with attachment()" : "";
+  return new InvalidArguments(`the attachment ${id} is at a place where the schema declares none${step}`);
 }
 
 /** Implements `context.erase`. */

@@ -2,7 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
 import { readersOf } from "../interface/event-readers.ts";
-import { cancelThrough, type Invocation } from "../interface/invocation.ts";
+import { type Invocation, isGuarded } from "../interface/invocation.ts";
 import { tagOfVersion, withOldestReader, withVersion } from "../interface/version-tag.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import type { CheckedData } from "../values/checked-data.ts";
@@ -19,6 +19,8 @@ import { eraseReference } from "./attachment.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
 import { requireRole } from "./roles.ts";
+import { Cancellations, ID_PREFIX } from "./scheduled-ids.ts";
+import { notedOutput } from "./unchecked-labels.ts";
 
 /**
  * The commands, queries and events that a service has declared. `emit` and `schedule` are checked against
@@ -41,12 +43,6 @@ export interface Declarations {
 
 /** The latest time that a `Date` can hold. */
 const TIME_MAX = 8_640_000_000_000_000;
-/**
- * The id of a scheduled command is this text and the command's number, so that no other text is taken for an
- * id by mistake.
- */
-export const ID_PREFIX = "scheduled-";
-const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
 const NO_KEY = new Uint8Array(0);
 const DIGITS = "0123456789abcdefghijklmnopqrstuv";
 const TIME_DIGITS = 10;
@@ -76,6 +72,8 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
   readonly #declaredRoles: readonly string[] | undefined;
+  readonly #call: Uint8Array;
+  #cancellations: Cancellations | undefined;
   #hasEnded = false;
   #caller: string | undefined;
   #id: string | undefined;
@@ -85,8 +83,10 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   constructor(
     invocation: Invocation | undefined,
     declarations: Declarations | null,
-    roles?: readonly string[],
+    roles: readonly string[] | undefined,
+    call: Uint8Array,
   ) {
+    this.#call = call;
     this.#declaredRoles = roles;
     this.#invocation = invocation;
     this.#declarations = declarations;
@@ -136,13 +136,13 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   get emit(): (type: string, data: unknown, options?: unknown) => void {
     return (type, data, options) => {
       const invocation = this.#invocationFor("emit");
-      const readers = options === undefined ? undefined : readersOf(options, this.#declaredRoles);
+      const readers = readersOf(options, this.#declaredRoles, isGuarded(invocation));
       const { events, taggedVersion, oldestReader } = this.#declarationsFor("emit");
       const json = pooledJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
       invocation.emit({
         type,
         key: NO_KEY,
-        data: withOldestReader(json, oldestReader?.(type)),
+        data: withOldestReader(notedOutput(json), oldestReader?.(type)),
         ...(readers && { readers }),
       });
     };
@@ -157,18 +157,18 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
       if (roles !== undefined) requireRole(roles, invocation.user, `the scheduled command ${command}`);
       const number = invocation.schedule(
         checkTime(at),
-        withVersion(encodeScheduled(commands, command, args), taggedVersion),
+        withVersion(notedOutput(encodeScheduled(commands, command, args)), taggedVersion),
       );
       return `${ID_PREFIX}${number}`;
     };
   }
 
-  get cancel(): (id: string) => boolean {
+  get cancel(): (id: unknown) => boolean {
     return (id) => {
       const invocation = this.#invocationFor("cancel");
       this.#declarationsFor("cancel");
-      countSize(SIZE_STEPS.cancellation);
-      return cancelThrough(invocation, numberOfId(id));
+      this.#cancellations ??= new Cancellations(this.#call);
+      return this.#cancellations.cancel(id, invocation);
     };
   }
 
@@ -248,15 +248,6 @@ function checkTime(at: unknown): number {
   const given = typeof at === "number" ? String(at) : `a value of the type ${typeof at}`;
   throw new Error(
     `schedule: the time must be milliseconds since 1970, such as context.now + 1000, not ${given}`,
-  );
-}
-
-function numberOfId(id: unknown): number {
-  if (typeof id === "string" && ID.test(id)) return Number(id.slice(ID_PREFIX.length));
-  const given = typeof id === "string" ? JSON.stringify(id.slice(0, 60)) : `a value of the type ${typeof id}`;
-  // The text is a part of replies, so it keeps naming a level.
-  throw new Error(
-    `cancel: the argument must be an id that schedule has returned at feature level 4 or higher, not ${given}`,
   );
 }
 

@@ -36,12 +36,33 @@ type ScheduledCall<Service> = Service extends {
 
 /** Commands by name. Each command receives the state, the client's arguments and a context. */
 export type CommandsOver<State, Events = AnyEvents, Names = string, Erases = false, Role = string> = Readonly<
-  Record<string, (state: State, args: never, context: DefinedContext<Events, Names, Erases, Role>) => unknown>
+  Record<string, FunctionOver<State, DefinedContext<Events, Names, Erases, Role>>>
 >;
+
+/** Accepts a function with any type of argument, and gives an argument without an annotation the type `unknown`. */
+type FunctionOver<State, Context> = { run(state: never, args: unknown, context: never): unknown }["run"] &
+  ((state: State, args: never, context: Context) => unknown);
+
+/** A function that `command` or `query` has made. `Input` is what its schema takes. */
+export interface CheckedFunction<State, Input, Context, Result> {
+  (state: State, args: Input, context: Context): Result;
+  /** Exists only for the type check, and is never set. */
+  readonly hasCheckedArgument: true;
+}
+
+/** Makes it a type error to give an argument that no schema checks another type than `unknown`. */
+export type WithoutAssumedArguments<Functions> = NoInfer<{
+  readonly [Key in keyof Functions]: Functions[Key] extends
+    | { readonly hasCheckedArgument: true }
+    | { readonly isInternal: true }
+    | ((state: never, args: unknown, context: never) => unknown)
+    ? unknown
+    : "a client can send anything, so an argument without a schema is unknown: write command(schema, …) or query(schema, …)";
+}>;
 
 /** Queries by name. */
 export type QueriesOver<State, Role = string> = Readonly<
-  Record<string, (state: State, args: never, context: DefinedQueryContext<Role>) => unknown>
+  Record<string, FunctionOver<State, DefinedQueryContext<Role>>>
 >;
 
 /** The queries of a service that has none. */
@@ -58,7 +79,7 @@ export type Arguments<Function> = Function extends (state: never, ...args: infer
   : never;
 /**
  * The client's argument list for a function with a context, whose second parameter has the type `Value`. The
- * list is empty for `never`, which is the type of an unannotated placeholder, as in `(state, _, context)`.
+ * list is empty for `never`, which is the type of an internal command's placeholder, as in `(state, _, context)`.
  */
 type ArgumentList<Value> = [Value] extends [never]
   ? []

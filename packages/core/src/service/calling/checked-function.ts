@@ -8,7 +8,7 @@ import { Refusal } from "../values/refusal.ts";
 import { applySchema, checkSchema, isSchema, type StandardSchema } from "../values/standard-schema.ts";
 import { synchronous } from "../values/synchronous.ts";
 import { SIZE_STEPS } from "../values/work.ts";
-import type { DefinedContext, DefinedQueryContext } from "./call-types.ts";
+import type { CheckedFunction, DefinedContext, DefinedQueryContext } from "./call-types.ts";
 import type { CallingUser, CommandContext, Context, NamedCommandContext, QueryContext } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
 import { checkRoles, requireRole } from "./roles.ts";
@@ -25,20 +25,34 @@ export interface FunctionParts {
   readonly resultSchema?: StandardSchema | undefined;
   /** The caller must have one of these roles. */
   readonly roles?: readonly string[] | undefined;
+  /** Whether the function says that it needs no role. */
+  readonly isForAnyone?: boolean | undefined;
   /** Whether only `schedule` may cause the command. */
   readonly isInternal?: boolean | undefined;
 }
 
-/** The schemas of a function's argument and result. */
-interface Schemas<Input, Output, Returned, Result> {
+/** A function that requires no role. */
+interface WithoutRole {
   readonly role?: never;
+  /** Lets every client of the cluster call, also one without a user. A service with `roles` needs this or `role`. */
+  readonly anyone?: true;
+}
+
+/** A function for every client, and the schema of its argument. */
+interface ForAnyone<Input, Output> extends WithoutRole {
+  readonly anyone: true;
+  readonly argument?: StandardSchema<Input, Output>;
+  readonly result?: never;
+}
+
+/** The schemas of a function's argument and result. */
+interface Schemas<Input, Output, Returned, Result> extends WithoutRole {
   readonly argument: StandardSchema<Input, Output>;
   readonly result: StandardSchema<Returned, Result>;
 }
 
 /** The schema of the result of a function whose argument is not checked. */
-interface ResultSchema<Returned, Result> {
-  readonly role?: never;
+interface ResultSchema<Returned, Result> extends WithoutRole {
   readonly argument?: never;
   readonly result: StandardSchema<Returned, Result>;
 }
@@ -47,6 +61,7 @@ interface ResultSchema<Returned, Result> {
 interface RoleCheck<Input, Output, Role> {
   /** One of the service's `roles`, or a list of which the caller needs one. */
   readonly role: NoInfer<Role | readonly Role[]>;
+  readonly anyone?: never;
   readonly argument?: StandardSchema<Input, Output>;
 }
 
@@ -80,7 +95,8 @@ type PassedQueryContext<Role> = DefinedQueryContext<Role> | QueryContext;
  * With `{ argument, result }`, `run` returns the input of the schema `result`, and the client gets its
  * output. A result that does not fit fails the command, which then changes nothing.
  *
- * With `{ role }`, a caller without that role gets the error `FORBIDDEN`, whatever the arguments are.
+ * With `{ role }`, a caller without that role gets the error `FORBIDDEN`, whatever the arguments are. In a service
+ * with `roles`, a function that needs none says so with `{ anyone: true }`.
  */
 export function command<
   Input,
@@ -99,12 +115,11 @@ export function command<
     args: Output,
     context: DefinedContext<Events, Names, Erases, Role>,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: Input, context: PassedContext<Events, Names, Erases, Role>) => Result;
+): CheckedFunction<State, Input, PassedContext<Events, Names, Erases, Role>, Result>;
 export function command<
   Returned,
   Result,
   State,
-  Args = never,
   Events = AnyEvents,
   Names = string,
   Erases = false,
@@ -113,15 +128,15 @@ export function command<
   schemas: ResultSchema<Returned, Result>,
   run: (
     state: State,
-    args: Args,
+    args: unknown,
     context: DefinedContext<Events, Names, Erases, Role>,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: Args, context: PassedContext<Events, Names, Erases, Role>) => Result;
+): CheckedFunction<State, unknown, PassedContext<Events, Names, Erases, Role>, Result>;
 export function command<
   Returned,
   Result,
   State,
-  Output = never,
+  Output = unknown,
   Input = Output,
   Events = AnyEvents,
   Names = string,
@@ -131,14 +146,14 @@ export function command<
   checks: RoleCheck<Input, Output, Role> & { readonly result: StandardSchema<Returned, Result> },
   run: (
     state: State,
-    args: Output,
+    args: NoInfer<Output>,
     context: DefinedContext<Events, Names, Erases, Role> & KnownUser,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: NoInfer<Input>, context: PassedContext<Events, Names, Erases, Role>) => Result;
+): CheckedFunction<State, NoInfer<Input>, PassedContext<Events, Names, Erases, Role>, Result>;
 export function command<
   State,
   Result,
-  Output = never,
+  Output = unknown,
   Input = Output,
   Events = AnyEvents,
   Names = string,
@@ -148,10 +163,23 @@ export function command<
   checks: RoleCheck<Input, Output, Role> & { readonly result?: never },
   run: (
     state: State,
-    args: Output,
+    args: NoInfer<Output>,
     context: DefinedContext<Events, Names, Erases, Role> & KnownUser,
   ) => Result,
-): (state: State, args: NoInfer<Input>, context: PassedContext<Events, Names, Erases, Role>) => Result;
+): CheckedFunction<State, NoInfer<Input>, PassedContext<Events, Names, Erases, Role>, Result>;
+export function command<
+  State,
+  Result,
+  Output = unknown,
+  Input = Output,
+  Events = AnyEvents,
+  Names = string,
+  Erases = false,
+  Role = string,
+>(
+  checks: ForAnyone<Input, Output>,
+  run: (state: State, args: NoInfer<Output>, context: DefinedContext<Events, Names, Erases, Role>) => Result,
+): CheckedFunction<State, NoInfer<Input>, PassedContext<Events, Names, Erases, Role>, Result>;
 export function command<
   Input,
   Output,
@@ -164,7 +192,7 @@ export function command<
 >(
   schema: StandardSchema<Input, Output>,
   run: (state: State, args: Output, context: DefinedContext<Events, Names, Erases, Role>) => Result,
-): (state: State, args: Input, context: PassedContext<Events, Names, Erases, Role>) => Result;
+): CheckedFunction<State, Input, PassedContext<Events, Names, Erases, Role>, Result>;
 export function command(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("command", schemas, run);
 }
@@ -173,27 +201,31 @@ export function command(schemas: unknown, run: AnyFunction): AnyFunction {
 export function query<Input, Output, Returned, Result, State, Role = string>(
   schemas: Schemas<Input, Output, Returned, Result>,
   run: (state: State, args: Output, context: DefinedQueryContext<Role>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Input, context: PassedQueryContext<Role>) => Result;
-export function query<Returned, Result, State, Args = never, Role = string>(
+): CheckedFunction<State, Input, PassedQueryContext<Role>, Result>;
+export function query<Returned, Result, State, Role = string>(
   schemas: ResultSchema<Returned, Result>,
-  run: (state: State, args: Args, context: DefinedQueryContext<Role>) => NoInfer<Returned> | Refusal,
-): (state: State, args: Args, context: PassedQueryContext<Role>) => Result;
-export function query<Returned, Result, State, Output = never, Input = Output, Role = string>(
+  run: (state: State, args: unknown, context: DefinedQueryContext<Role>) => NoInfer<Returned> | Refusal,
+): CheckedFunction<State, unknown, PassedQueryContext<Role>, Result>;
+export function query<Returned, Result, State, Output = unknown, Input = Output, Role = string>(
   checks: RoleCheck<Input, Output, Role> & { readonly result: StandardSchema<Returned, Result> },
   run: (
     state: State,
-    args: Output,
+    args: NoInfer<Output>,
     context: DefinedQueryContext<Role> & KnownUser,
   ) => NoInfer<Returned> | Refusal,
-): (state: State, args: NoInfer<Input>, context: PassedQueryContext<Role>) => Result;
-export function query<State, Result, Output = never, Input = Output, Role = string>(
+): CheckedFunction<State, NoInfer<Input>, PassedQueryContext<Role>, Result>;
+export function query<State, Result, Output = unknown, Input = Output, Role = string>(
   checks: RoleCheck<Input, Output, Role> & { readonly result?: never },
-  run: (state: State, args: Output, context: DefinedQueryContext<Role> & KnownUser) => Result,
-): (state: State, args: NoInfer<Input>, context: PassedQueryContext<Role>) => Result;
+  run: (state: State, args: NoInfer<Output>, context: DefinedQueryContext<Role> & KnownUser) => Result,
+): CheckedFunction<State, NoInfer<Input>, PassedQueryContext<Role>, Result>;
+export function query<State, Result, Output = unknown, Input = Output, Role = string>(
+  checks: ForAnyone<Input, Output>,
+  run: (state: State, args: NoInfer<Output>, context: DefinedQueryContext<Role>) => Result,
+): CheckedFunction<State, NoInfer<Input>, PassedQueryContext<Role>, Result>;
 export function query<Input, Output, State, Result, Role = string>(
   schema: StandardSchema<Input, Output>,
   run: (state: State, args: Output, context: DefinedQueryContext<Role>) => Result,
-): (state: State, args: Input, context: PassedQueryContext<Role>) => Result;
+): CheckedFunction<State, Input, PassedQueryContext<Role>, Result>;
 export function query(schemas: unknown, run: AnyFunction): AnyFunction {
   return checked("query", schemas, run);
 }
@@ -275,7 +307,13 @@ export function partsOf(defined: AnyFunction): FunctionParts {
  */
 function checked(maker: string, schemas: unknown, inner: AnyFunction | undefined): AnyFunction {
   countSize(SIZE_STEPS.container);
-  const { schema, resultSchema, roles = partsOf(inner as AnyFunction).roles } = checksOf(maker, schemas);
+  const wrapped = partsOf(inner as AnyFunction);
+  const {
+    schema,
+    resultSchema,
+    roles = wrapped.roles,
+    isForAnyone = wrapped.isForAnyone,
+  } = checksOf(maker, schemas);
   if (typeof inner !== "function")
     throw new TypeError(`the second argument of ${maker}() must be a function`);
   const run = inner as FunctionParts["run"];
@@ -291,25 +329,27 @@ function checked(maker: string, schemas: unknown, inner: AnyFunction | undefined
     const result = run(state, output, context);
     return resultSchema ? applyResultSchema(resultSchema, result, name) : result;
   };
-  const { isInternal } = partsOf(inner);
-  return Object.assign(outer, { [PARTS]: { run, schema, resultSchema, roles, isInternal } });
+  const { isInternal } = wrapped;
+  return Object.assign(outer, { [PARTS]: { run, schema, resultSchema, roles, isForAnyone, isInternal } });
 }
 
 function userIn(context: unknown): CallingUser | undefined {
   return Object(context).user === undefined ? undefined : (context as CallingUser);
 }
 
-function checksOf(maker: string, given: unknown): Pick<FunctionParts, "schema" | "resultSchema" | "roles"> {
+function checksOf(maker: string, given: unknown): Omit<FunctionParts, "run"> {
   const checks = Object(given);
-  const names = { argument: true, result: true, role: true } as const;
+  const names = { argument: true, result: true, role: true, anyone: true } as const;
   if (isSchema(given) || !Object.keys(names).some((name) => name in checks)) {
     checkSchema(given, `the first argument of ${maker}()`);
     return { schema: checks };
   }
   checkOptionNames(checks, names, (message) => new TypeError(`${maker}(): ${message}`));
   for (const [name, schema] of Object.entries(checks))
-    if (name !== "role") checkSchema(schema, `the member ${name} of ${maker}()`);
+    if (name !== "role" && name !== "anyone") checkSchema(schema, `the member ${name} of ${maker}()`);
+  if ("anyone" in checks && (checks.anyone !== true || "role" in checks))
+    throw new TypeError(`${maker}(): write either role or anyone: true`);
   const roles =
     "role" in checks ? checkRoles([checks.role].flat(), `the member role of ${maker}()`) : undefined;
-  return { schema: checks.argument, resultSchema: checks.result, roles };
+  return { schema: checks.argument, resultSchema: checks.result, roles, isForAnyone: checks.anyone };
 }

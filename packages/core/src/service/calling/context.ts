@@ -81,11 +81,12 @@ export interface Context<Events = AnyEvents, Names = string> extends QueryContex
   /**
    * Adds an event with plain data to the service's events. With `readers`, only the clients with these keys
    * or names, and the users with these roles, get the event. Replicas and administrators see every event.
+   * A service with `roles` passes either `readers` or `anyone`.
    */
   emit<K extends keyof Events>(
     type: K,
     data: Events[K],
-    options?: { readonly readers: readonly (string | RoleReader)[] },
+    options?: { readonly readers: readonly (string | RoleReader)[] } | { readonly anyone: true },
   ): void;
   /**
    * Schedules a command of this service. It runs once, when the agreed time reaches `at` (milliseconds since
@@ -112,7 +113,8 @@ interface Cancellation<Names = string> {
    */
   schedule(at: number, command: Names, args?: JsonInput): string;
   /**
-   * Cancels a scheduled command of any caller. Returns false if that command has run or was cancelled before.
+   * Cancels a scheduled command. Returns false if that command has run or was cancelled before. Throws if the id
+   * occurs in the client's argument and another caller has scheduled the command, unless `anyCaller` is given.
    */
-  cancel(id: string): boolean;
+  cancel(id: string | { readonly id: string; readonly anyCaller: true }): boolean;
 }

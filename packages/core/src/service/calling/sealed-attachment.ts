@@ -20,7 +20,10 @@ export interface SealedAttachmentSchema extends DeclaredSchema<SealedAttachment>
   readonly name: string;
   /** The schema of what `db.grantAttachment` makes. */
   readonly grant: DeclaredSchema<SealedGrant>;
-  /** Fails the command with `BAD_ARGUMENT` unless the label of a reference or of a grant is as expected. */
+  /**
+   * Fails the command with `BAD_ARGUMENT` unless the label of a reference or of a grant is as expected. A command
+   * that stores, emits or schedules a sealed argument without this check fails too.
+   */
   require(value: SealedAttachment | SealedGrant, expected: ExpectedLabel): void;
   /** The reference with a grant's readers. Fails the command unless a reader has made the grant for this entry. */
   addReaders(reference: SealedAttachment, grant: SealedGrant): SealedAttachment;
@@ -64,7 +67,7 @@ export function sealedAttachment(name: string, options: AttachmentOptions = {}):
     ...schema,
     name,
     grant: grantSchemaOf(name, "db.grantAttachment"),
-    require: (value, expected) => requireLabel("label" in value ? value.label : value, expected),
+    require: (value, expected) => requireLabel("label" in value ? value.label : value, expected, value),
     addReaders: (reference, grant) => ({ ...reference, label: addReaders(reference.label, grant) }),
     readersOf: (reference) => readersOf(reference.label),
   };

@@ -21,6 +21,7 @@ import {
 import { countSize } from "../values/function-guard.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
+import { noteChecked } from "./unchecked-labels.ts";
 
 /** The schema of a sealed value, as {@link sealed} makes it. A writer seals `Input`, and a reader gets `Content`. */
 export interface SealedSchema<Input = unknown, Content = Input> extends DeclaredSchema<Sealed<Content>> {
@@ -31,7 +32,10 @@ export interface SealedSchema<Input = unknown, Content = Input> extends Declared
   readonly maxBytes: number;
   /** The schema of what `db.grant` makes. */
   readonly grant: DeclaredSchema<SealedGrant>;
-  /** Fails the command with `BAD_ARGUMENT` unless the label of a value or of a grant is as expected. */
+  /**
+   * Fails the command with `BAD_ARGUMENT` unless the label of a value or of a grant is as expected. A command
+   * that stores, emits or schedules a sealed argument without this check fails too.
+   */
   require(value: SealedGrant, expected: ExpectedLabel): void;
   /** The value with a grant's readers. Fails the command unless a reader has made the grant for this entry. */
   addReaders(value: Sealed<Content>, grant: SealedGrant): Sealed<Content>;
@@ -107,12 +111,13 @@ function schemaOf<Value>(
 
 type Labelled = Omit<Sealed, "sealed">;
 
-/** Implements `require`. */
-export function requireLabel(value: Labelled, expected: ExpectedLabel): void {
+/** Implements `require`. `label` is that of `value`. */
+export function requireLabel(label: Labelled, expected: ExpectedLabel, value: object = label): void {
   const names = { entry: true, writer: true, readers: true } as const;
   checkOptionNames(expected, names, (message) => new TypeError(`require: ${message}`));
-  const mismatch = mismatchOf(value, expected);
+  const mismatch = mismatchOf(label, expected);
   if (mismatch !== undefined) throw new InvalidArguments(mismatch);
+  noteChecked(value);
 }
 
 /** Implements `addReaders`. */

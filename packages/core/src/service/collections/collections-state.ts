@@ -94,6 +94,12 @@ export class CollectionsState<State> implements HeldState<State> {
     }
   }
 
+  pendingWrites(): (string | Uint8Array)[] {
+    const { changes } = this.#storage;
+    changes.open?.save();
+    return [...changes.checkWritable().writes].flatMap(([name, value]) => (value ? [name, value] : []));
+  }
+
   read<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
     const outer = this.#beginCall();

@@ -1,4 +1,5 @@
 import { checkOptionNames, type OptionNames } from "../../kernel/options.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type {
   Answer,
   Arguments,
@@ -14,6 +15,7 @@ import type { CollectionKinds, Collections } from "../collections/collection.ts"
 import { CollectionsState } from "../collections/collections-state.ts";
 import { layoutRulesOf } from "../collections/layout-rules.ts";
 import { callLimitsOf } from "../interface/call-limits.ts";
+import { isGuarded } from "../interface/invocation.ts";
 import { checkResources } from "../interface/resources.ts";
 import { checkRulesName, namesEarlierRules, refuseEarlierRules } from "../interface/rules-name.ts";
 import type { Service, ServiceId } from "../interface/service.ts";
@@ -37,7 +39,7 @@ import { sealedShapesOf } from "../versions/sealed-shapes.ts";
 import { checkSuccession, type ServiceVersion } from "../versions/versions.ts";
 import { type AccessKeys, attachmentQueries, type NamingAccess } from "./attachment-access.ts";
 import type { AnyDefinition, CollectionsDefinition, Holding, ServiceDefinition } from "./definition.ts";
-import { describeService, warningOfUploads } from "./describe-service.ts";
+import { describeService } from "./describe-service.ts";
 import { type Beginning, parameterAt } from "./founding.ts";
 import { TypedService } from "./typed-service.ts";
 
@@ -82,8 +84,8 @@ export interface DefinedService<Commands, Queries, Events = AnyEvents, State = u
   query<N extends Name<Queries>>(name: N, ...args: Arguments<Queries[N]>): Uint8Array;
   /** Decodes a verified result of the command or query `name`. Throws a `DecodeError`. */
   decode<N extends Name<Commands & Queries>>(name: N, result: Uint8Array): Answer<(Commands & Queries)[N]>;
-  /** Lists the commands, queries and events. */
-  describe(): ServiceDescription;
+  /** Lists the commands, queries and events, for a version that comes into force at this feature level or today. */
+  describe(versionLevel?: number): ServiceDescription;
   /** Exists only for type inference, and is never set. */
   readonly eventTypes?: Events;
 }
@@ -172,7 +174,7 @@ function serviceOf(
   const parts = {
     contract,
     roles: declaredRoles(definition, [...commands, ...queries]),
-    attachments: attachmentQueries(definition),
+    attachments: attachmentQueries(definition, commands),
     refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition, form),
     initial: definition.initial,
@@ -185,6 +187,7 @@ function serviceOf(
   const version: ServiceVersion = {
     ...id,
     contract,
+    roles: parts.roles,
     allow,
     rules,
     callLimits: callLimitsOf(definition.limits, allow),
@@ -196,7 +199,6 @@ function serviceOf(
     previous: definition.previous,
     succession: { form, convert: definition.convert },
     sealedShapes: () => sealedShapesOf(contract, form),
-    warningOfUploads: () => warningOfUploads(commands),
   };
   checkSuccession(version);
   return {
@@ -204,7 +206,8 @@ function serviceOf(
     command: (name, ...args) => encodeCall(name, args, commands),
     query: (name, ...args) => encodeCall(name, args, queries),
     decode: (_name, result) => decodeJson(result) as never,
-    describe: () => describeService(id, parts),
+    describe: (versionLevel = NEWEST_FEATURE_LEVEL) =>
+      describeService(id, parts, isGuarded({ versionLevel })),
   };
 }
 

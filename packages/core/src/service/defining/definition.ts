@@ -54,7 +54,7 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
    * emit any.
    */
   readonly events?: Events;
-  /** The roles that commands and queries can require of a user. */
+  /** The roles of users. Each command and query then names its `role`, or says `anyone: true`. */
   readonly roles?: readonly Role[];
   /** Lets clients upload attachments, and says who may download them. */
   readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;

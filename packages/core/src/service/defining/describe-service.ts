@@ -1,14 +1,12 @@
 import type { FunctionParts } from "../calling/checked-function.ts";
 import type { ServiceId } from "../interface/service.ts";
 import type { FunctionDescription, ServiceDescription } from "../interface/service-description.ts";
-import { outlineOf } from "../values/declared/places.ts";
-import type { UploadRule } from "../values/declared/references.ts";
 import { sealedPlacesOf } from "../values/declared/sealed-places.ts";
 import type { DeclaredRefusal } from "../values/refusal.ts";
 import type { JsonSchema } from "../values/standard-schema.ts";
 import { applySchema, jsonSchemaOf, type StandardSchema } from "../values/standard-schema.ts";
 import { type Contract, contractsUpTo, kindOf } from "../versions/contract.ts";
-import { parameterAt } from "./founding.ts";
+import { uploadChecksOf } from "./taken-uploads.ts";
 
 interface DescribedParts {
   readonly contract: Contract;
@@ -21,10 +19,10 @@ interface DescribedParts {
 export function describeService(
   { name, version }: ServiceId,
   { contract, refusals, roles, attachments }: DescribedParts,
+  isGuarded: boolean,
 ): ServiceDescription {
   const { commands, queries, events } = contract;
   const formerFunctions = formerFunctionsOf(contract);
-  const uploads = attachments === undefined ? undefined : uploadsOf(commands);
   const internalCommands = [...commands].filter(([, { isInternal }]) => isInternal).map(([each]) => each);
   return {
     name,
@@ -37,37 +35,8 @@ export function describeService(
     }),
     ...(internalCommands.length > 0 && { internalCommands }),
     ...(formerFunctions.length > 0 && { formerFunctions }),
-    ...(uploads && { uploads }),
+    ...(attachments !== undefined && uploadChecksOf(commands, isGuarded)),
   };
-}
-
-/** Undefined if a command may take any upload. */
-function uploadsOf(commands: Contract["commands"]): UploadRule[] | undefined {
-  const { rules, takingAny } = searchUploads(commands);
-  return takingAny.length === 0 ? rules : undefined;
-}
-
-/** A warning if a service takes sealed attachments, and clients cannot hold back one that was left plain. */
-export function warningOfUploads(commands: Contract["commands"]): string | undefined {
-  const { rules, takingAny } = searchUploads(commands);
-  if (takingAny.length === 0 || rules.every(({ sealed }) => sealed === undefined)) return undefined;
-  return (
-    `these commands may take any upload, so clients cannot refuse one that lacks its option seal: ${takingAny.join(", ")}. ` +
-    "Give each a schema of one library, without a conversion and without a function that checks members of any form"
-  );
-}
-
-/** A command may take any upload if it has an argument without a schema, or one that hides a part. */
-function searchUploads(commands: Contract["commands"]): { rules: UploadRule[]; takingAny: string[] } {
-  const rules = new Map<string, UploadRule>();
-  const takingAny: string[] = [];
-  for (const [name, { schema, run }] of callable(commands)) {
-    const { places = [], isPartial = parameterAt(run, 1) !== "none" } = schema ? outlineOf(schema) : {};
-    if (isPartial) takingAny.push(name);
-    for (const { declaration } of places)
-      if (declaration.upload) rules.set(JSON.stringify(declaration.upload), declaration.upload);
-  }
-  return { rules: [...rules.values()], takingAny };
 }
 
 function describeData(schema: StandardSchema | undefined): { readonly data?: JsonSchema } {

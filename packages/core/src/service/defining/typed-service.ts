@@ -8,7 +8,8 @@ import { applyResultSchema, type FunctionParts, internalCommandError } from "../
 import { plainContext } from "../calling/plain-context.ts";
 import { requireRole } from "../calling/roles.ts";
 import { checkWriters, setCallRunning, setCallUndeclared } from "../calling/sealed.ts";
-import type { Invocation } from "../interface/invocation.ts";
+import { endLabelWatch, refuseUnchecked, watchLabels } from "../calling/unchecked-labels.ts";
+import { type Invocation, isGuarded } from "../interface/invocation.ts";
 import {
   InvalidArguments,
   MalformedOperation,
@@ -48,6 +49,7 @@ export interface ServiceParts<State> extends Declarations {
 
 /** A call as a client has sent it, with the function that it names. */
 interface ParsedCall {
+  readonly bytes: Uint8Array;
   readonly route: Route;
   readonly args: unknown;
   readonly target: FunctionParts;
@@ -110,8 +112,8 @@ export class TypedService<State> implements Service {
     this.#heldState.useFunctions?.(form);
   }
 
-  describe(): ServiceDescription {
-    return describeService(this.id, this.#parts);
+  describe(versionLevel?: number): ServiceDescription {
+    return describeService(this.id, this.#parts, isGuarded({ versionLevel }));
   }
 
   /**
@@ -136,7 +138,7 @@ export class TypedService<State> implements Service {
     if (target.isInternal === true && invocation?.isScheduled !== true)
       throw internalCommandError(`the command ${route.name}`);
     if (target.roles !== undefined) requireRole(target.roles, invocation?.user, route.name);
-    return { route, args, target, isTagged: tag !== undefined };
+    return { bytes, route, args, target, isTagged: tag !== undefined };
   }
 
   #run(
@@ -149,18 +151,20 @@ export class TypedService<State> implements Service {
     const { run, resultSchema } = target;
     const isCommand = declarations !== null;
     const Context = declarations?.attachments === undefined ? CallContext : ErasingContext;
-    const context = new Context(invocation, declarations, this.#parts.roles);
+    const context = new Context(invocation, declarations, this.#parts.roles, call.bytes);
     try {
       setCallRunning(true);
       const given = convertForward(route, args);
       const checked = this.#checkArgument(given, call, { invocation, context, isCommand });
       const returned = checkResult(run(state, checked, plainContext(context, isCommand)));
+      refuseUnchecked(route.name, this.#heldState);
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
       const version = isTagged ? route.version : undefined;
       const bytes = encodeResult(convertBack(route, result), version);
       // A replica copies the result at once. A caller without an invocation may keep it.
       return invocation === undefined ? bytes.slice() : bytes;
     } finally {
+      endLabelWatch();
       setCallUndeclared(false);
       setCallRunning(false);
       context.end();
@@ -191,7 +195,12 @@ export class TypedService<State> implements Service {
     if (sent.length + found.length === 0 || invocation?.isScheduled === true) return output;
     checkWriters(found, context);
     if (!isCommand) return output;
-    takeReferences(withoutTaken(sent, found), schema && found, invocation);
+    if (isGuarded(invocation)) watchLabels(found);
+    takeReferences(
+      withoutTaken(sent, found),
+      schema || isGuarded(invocation) ? found : undefined,
+      invocation,
+    );
     return output;
   }
 

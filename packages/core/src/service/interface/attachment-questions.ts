@@ -8,4 +8,8 @@ export const ATTACHMENT_QUESTIONS = {
 } as const;
 
 /** Their results, which a service that does not know the queries will not return by chance. */
-export const ATTACHMENT_ANSWERS = { yes: "attachment permitted", no: "attachment forbidden" } as const;
+export const ATTACHMENT_ANSWERS = {
+  yes: "attachment permitted",
+  no: "attachment forbidden",
+  needsKind: "attachment needs its kind",
+} as const;

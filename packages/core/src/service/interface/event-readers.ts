@@ -10,8 +10,26 @@ const READERS_MAX = 256;
 const READER_LENGTH_MAX = 128;
 const KEY = /^[0-9a-f]{64}$/i;
 
-/** An event's readers, from `emit`. Options without readers throw, so no mistake publishes it. */
-export function readersOf(options: unknown, declared?: readonly string[]): (string | RoleReader)[] {
+/**
+ * An event's readers, from `emit`; undefined if every client gets the event. Options without readers throw, so no mistake
+ * publishes it. So do missing options in a guarded version that has `declared` roles.
+ */
+export function readersOf(
+  options: unknown,
+  declared: readonly string[] | undefined,
+  isGuarded: boolean,
+): (string | RoleReader)[] | undefined {
+  if (options === undefined) {
+    if (declared === undefined || !isGuarded) return undefined;
+    throw new Error(
+      `emit: a service with roles says who gets each event: pass { readers: [{ role: ${JSON.stringify(declared[0])} }] } ` +
+        "as the third argument, or { anyone: true } for every client",
+    );
+  }
+  if (isGuarded && Object(options).anyone === true) {
+    checkOptions(options, { anyone: true }, () => new Error("emit: anyone must be the only option"));
+    return undefined;
+  }
   checkOptions(options, { readers: true }, (message) => new Error(`emit: ${message}`));
   const readers = checkReaders((options as { readonly readers?: unknown }).readers);
   for (const reader of readers) {

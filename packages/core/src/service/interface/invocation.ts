@@ -1,4 +1,5 @@
 import type { Digest } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Attachment } from "../../wire/attachments.ts";
 import type { User } from "../../wire/clients/user-id.ts";
 import type { WorkMeter } from "../values/work.ts";
@@ -76,6 +77,8 @@ export interface Invocation {
   readonly restoreMark?: number | undefined;
   /** The cluster's feature level. */
   readonly featureLevel?: number | undefined;
+  /** The feature level at which the running version of the service came into force. */
+  readonly versionLevel?: number | undefined;
   /** Whether the operation shares its request, and so the room in the reply, with other operations. */
   readonly isBundled?: boolean | undefined;
   /** Whether the request has no session, for which the store refuses some reads. */
@@ -122,9 +125,9 @@ export interface Invocation {
   schedule(at: number, command: Uint8Array): number;
   /**
    * Cancels the scheduled command with this number, and returns whether that command was still waiting.
-   * Throws in a query.
+   * With `isOwnOnly`, another caller's command stays, and the result is null. Throws in a query.
    */
-  cancel?(number: number): boolean;
+  cancel?(number: number, isOwnOnly?: boolean): boolean | null;
   /**
    * Keeps an available upload of the caller until it is erased, if the command returns. Returns null, or why the
    * reference is refused. Throws in a query.
@@ -158,9 +161,14 @@ export interface Invocation {
  * Calls `cancel`. Throws if a service that wraps another has passed on an invocation of its own without that
  * method.
  */
-export function cancelThrough(invocation: Invocation, number: number): boolean {
-  if (invocation.cancel !== undefined) return invocation.cancel(number);
+export function cancelThrough(invocation: Invocation, number: number, isOwnOnly = false): boolean | null {
+  if (invocation.cancel !== undefined) return invocation.cancel(number, isOwnOnly);
   throw new Error("cancel: a service that wraps another must pass on the method cancel of its invocation");
+}
+
+/** Whether a version of this level has the rule `guardedCalls`. */
+export function isGuarded(version: Pick<Invocation, "versionLevel"> | undefined): boolean {
+  return rulesOf({ featureLevel: version?.versionLevel }).guardedCalls;
 }
 
 /** The methods for attachments. Throws as {@link cancelThrough}. */

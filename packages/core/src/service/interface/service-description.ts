@@ -1,4 +1,4 @@
-import type { UploadRule } from "../values/declared/references.ts";
+import type { UploadChecks } from "../values/declared/references.ts";
 import type { SealedPlace } from "../values/declared/sealed-places.ts";
 import type { JsonSchema } from "../values/standard-schema.ts";
 
@@ -46,7 +46,7 @@ interface RefusalDescription {
 }
 
 /** The commands, queries and events of a service, as plain data. */
-export interface ServiceDescription {
+export interface ServiceDescription extends UploadChecks {
   readonly name: string;
   readonly version: string;
   /** The commands that clients may call and then the queries, in the order of the definition. */
@@ -61,6 +61,4 @@ export interface ServiceDescription {
   readonly refusals?: readonly RefusalDescription[];
   /** The commands and queries that only earlier versions have, the newest first. Absent if there are none. */
   readonly formerFunctions?: readonly Pick<FunctionDescription, "name" | "kind" | "sealed">[];
-  /** The uploads that commands take. Absent if the service has no attachments, or a command may take any. */
-  readonly uploads?: readonly UploadRule[];
 }

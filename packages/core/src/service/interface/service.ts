@@ -47,9 +47,9 @@ export interface Service {
   readonly state: PagedState;
   /**
    * Lists the commands, queries and events of a service whose calls are JSON. A service that wraps another
-   * should forward this method.
+   * should forward this method, with the level at which the version came into force.
    */
-  describe?(): ServiceDescription;
+  describe?(versionLevel?: number): ServiceDescription;
 }
 
 /** The reads of a service that take a slot. A local read never does for these reasons. */

@@ -6,7 +6,7 @@ import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeData } from "../values/freeze-data.ts";
 import { countAccess, countSize } from "../values/function-guard.ts";
 import { countJson } from "../values/json-writer.ts";
-import { withPath } from "../values/plain-data.ts";
+import { encodeData, withPath } from "../values/plain-data.ts";
 import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
 import type { Draft, DraftOwner, Location } from "./draft.ts";
 import { Growth } from "./growth.ts";
@@ -71,6 +71,19 @@ export class Transaction implements DraftOwner {
     } finally {
       this.#mode = "ended";
     }
+  }
+
+  /** The keys and the values that the running command has assigned, as JSON. */
+  assigned(): Uint8Array[] {
+    return [...this.#changed]
+      .filter((draft) => draft.isInPlace())
+      .flatMap((draft) =>
+        [...draft.changedKeys()].flatMap((key) =>
+          [key, (draft.target as Record<Step, unknown>)[key] ?? null].map((each) =>
+            encodeData(each, [...draft.path, key]),
+          ),
+        ),
+      );
   }
 
   checkReadable(): void {

@@ -23,17 +23,25 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
   });
   #root: Json & object;
   #observer: StateObserver | undefined;
+  #running: Transaction | undefined;
 
   constructor(initial: State) {
     this.#root = rootOf(copyData(initial, ["state"]));
   }
 
   change<Result>(run: (state: State) => Result, invocation?: Invocation): Result {
-    const result = new Transaction(this.#observer, invocation?.reserve).change(this.#root, (state) =>
-      run(state as State),
-    );
-    this.pages.invalidate();
-    return result;
+    this.#running = new Transaction(this.#observer, invocation?.reserve);
+    try {
+      const result = this.#running.change(this.#root, (state) => run(state as State));
+      this.pages.invalidate();
+      return result;
+    } finally {
+      this.#running = undefined;
+    }
+  }
+
+  pendingWrites(): Uint8Array[] {
+    return this.#running?.assigned() ?? [];
   }
 
   read<Result>(run: (state: State) => Result): Result {
@@ -98,6 +106,10 @@ export class CustomState<State> implements HeldState<State>, Snapshotted {
     }
   }
 
+  pendingWrites(): [] | "unreadable" {
+    return sameBytes(this.#snapshots.snapshot(this.#state), this.#bytes) ? [] : "unreadable";
+  }
+
   read<Result>(run: (state: State) => Result): Result {
     this.#state = this.#snapshots.restore(copyOf(this.#bytes));
     return run(this.#state);
@@ -122,7 +134,9 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 }
 
 function checkCanonical(bytes: Uint8Array, again: Uint8Array): void {
-  if (bytes.length !== again.length || bytes.some((byte, index) => byte !== again[index])) {
-    throw new DecodeError("a snapshot in a second spelling");
-  }
+  if (!sameBytes(bytes, again)) throw new DecodeError("a snapshot in a second spelling");
+}
+
+function sameBytes(one: Uint8Array, other: Uint8Array): boolean {
+  return one.length === other.length && one.every((byte, index) => byte === other[index]);
 }

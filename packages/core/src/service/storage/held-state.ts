@@ -10,6 +10,8 @@ export interface HeldState<State> {
   useFunctions?(functions: StateFunctions): void;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
+  /** The encoded keys and values that the running command has written; "unreadable" for a change in a user's encoding. */
+  pendingWrites(): readonly (string | Uint8Array)[] | "unreadable";
   /** Runs a query. */
   read<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
 }

@@ -51,10 +51,10 @@ export interface ServiceVersion extends ServiceId {
   readonly succession?: Succession | undefined;
   /** The version's calls and events. */
   readonly contract?: Contract | undefined;
+  /** The roles that the version declares. */
+  readonly roles?: readonly string[] | undefined;
   /** What the version declares as sealed. */
   sealedShapes?(): SealedShape[];
-  /** Says why clients cannot hold back an upload that was to be sealed. */
-  warningOfUploads?(): string | undefined;
 }
 
 /** A version and all that precede it, the oldest first. */

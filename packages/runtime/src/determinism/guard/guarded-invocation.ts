@@ -86,6 +86,10 @@ class GuardedInvocation implements Invocation {
     return this.#inner.featureLevel;
   }
 
+  get versionLevel(): number | undefined {
+    return this.#inner.versionLevel;
+  }
+
   get reserve(): Invocation["reserve"] {
     const { reserve } = this.#inner;
     return reserve && ((bytes, isWhole) => inScope("replica", () => reserve(bytes, isWhole)));
@@ -119,8 +123,8 @@ class GuardedInvocation implements Invocation {
     return inScope("replica", () => this.#inner.schedule(at, command));
   }
 
-  cancel(number: number): boolean {
-    return inScope("replica", () => cancelThrough(this.#inner, number));
+  cancel(number: number, isOwnOnly?: boolean): boolean | null {
+    return inScope("replica", () => cancelThrough(this.#inner, number, isOwnOnly));
   }
 
   takeAttachment(reference: Attachment): string | null {

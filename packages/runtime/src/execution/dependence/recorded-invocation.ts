@@ -38,7 +38,7 @@ export class RecordedInvocation {
   /** An invocation with the recorded answers, which only adds to `requests`. */
   replay(requests: Requests): Invocation {
     const inner = this.#inner;
-    const { isScheduled, isOrdered, restoreMark, featureLevel } = inner;
+    const { isScheduled, isOrdered, restoreMark, featureLevel, versionLevel } = inner;
     const answer = (...args: unknown[]): unknown =>
       this.#scheduleAnswers[requests.schedule.push(textOf(args)) - 1];
     return {
@@ -56,12 +56,16 @@ export class RecordedInvocation {
       isOrdered,
       restoreMark,
       featureLevel,
+      versionLevel,
       id: () => (isOrdered === true ? inner.id() : NO_DIGEST),
       seed: () => (isOrdered === true ? inner.seed() : NO_DIGEST),
       now: () => this.#time,
       emit: (event) => void requests.events.push(textOf([event])),
       schedule: (at, command) => Number(answer(at, command) ?? 1),
-      cancel: (number) => answer(number) === true,
+      cancel(...given) {
+        const isCancelled = answer(...given);
+        return isCancelled === null ? null : isCancelled === true;
+      },
       takeAttachment: (reference) => (answer(reference) ?? null) as string | null,
       eraseAttachment: (id) => answer(id) === true,
       check: () => undefined,

@@ -60,7 +60,7 @@ export interface InvocationOptions {
   /** If absent, nothing limits the state. */
   readonly quota?: CommandQuota | undefined;
   readonly attachments?: AttachmentTable | undefined;
-  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
+  readonly parameters?: Pick<Parameters, "featureLevel" | "versionLevel" | "uncountedCollections">;
 }
 
 /** The organisation of a user, or the name under which a key is listed. */

@@ -1,5 +1,6 @@
 import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
+import { versionLevelOf } from "../../../parameters.ts";
 import { checkReaders, textsOfReader } from "../../../service/interface/event-readers.ts";
 import { lastingDataOf } from "../../../service/interface/final-event.ts";
 import {
@@ -86,6 +87,10 @@ export class RunningInvocation implements Invocation {
 
   get featureLevel(): number | undefined {
     return this.#around.settings.parameters?.featureLevel;
+  }
+
+  get versionLevel(): number {
+    return versionLevelOf(this.#around.settings.parameters ?? {});
   }
 
   get reserve(): Invocation["reserve"] {
@@ -242,9 +247,9 @@ export class RunningInvocation implements Invocation {
     return this.#changesOfSchedule().add(Math.ceil(at), new Uint8Array(command));
   }
 
-  cancel(number: number): boolean {
+  cancel(number: number, isOwnOnly = false): boolean | null {
     if (!this.#isInCommand) throw new Error("only a command can cancel commands, and a query cannot");
-    return this.#changesOfSchedule().cancel(number);
+    return this.#changesOfSchedule().cancel(number, isOwnOnly);
   }
 
   takeAttachment(reference: Attachment): string | null {

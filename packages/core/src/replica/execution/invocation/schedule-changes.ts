@@ -93,15 +93,17 @@ export class ScheduleChanges {
     return this.#schedule.lastNumber + this.#added.length;
   }
 
-  /** Returns whether a command with this number was waiting. */
-  cancel(number: number): boolean {
+  /** Returns whether a command with this number was waiting, or null as `Invocation.cancel` does. */
+  cancel(number: number, isOwnOnly: boolean): boolean | null {
     if (this.#cancelled.has(number)) return false;
     const { lastNumber } = this.#schedule;
     const found = number > lastNumber ? this.#added[number - lastNumber - 1] : this.#schedule.find(number);
     if (found === undefined) return false;
+    const isOwn = found.caller === this.#demand.caller;
+    if (isOwnOnly && !isOwn) return null;
 
     this.#cancelled.add(number);
-    if (found.caller === this.#demand.caller) this.#demand = this.#demandWith(-1, -scheduledBytesOf(found));
+    if (isOwn) this.#demand = this.#demandWith(-1, -scheduledBytesOf(found));
     return true;
   }
 

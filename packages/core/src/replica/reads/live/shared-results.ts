@@ -62,7 +62,7 @@ export function nameOf(subject: Digest, caller: Caller, parts: number): string {
 
 export interface SharedResultsOptions {
   readonly service: Pick<Service, "state" | "readsWithSlot">;
-  readonly parameters?: Pick<Parameters, "featureLevel" | "uncountedCollections">;
+  readonly parameters?: Pick<Parameters, "featureLevel" | "versionLevel" | "uncountedCollections">;
   readonly runner: Pick<
     OperationRunner,
     "runBorrowed" | "work" | "callerOf" | "callerReads" | "hasReadReplica"

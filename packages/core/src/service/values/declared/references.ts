@@ -1,5 +1,5 @@
 // References to attachments in plain data, and the uploads that a declared schema takes.
-import type { Attachment } from "../../../wire/attachments.ts";
+import { type Attachment, KIND_NEEDED } from "../../../wire/attachments.ts";
 import { countValue } from "../function-guard.ts";
 
 /** The uploads that a declared schema takes. */
@@ -10,23 +10,41 @@ export interface UploadRule {
   readonly types?: readonly string[];
 }
 
+/** What a service demands of uploads. */
+export interface UploadChecks {
+  /** The uploads that commands take. Absent if the service has no attachments, or a command may take any. */
+  readonly uploads?: readonly UploadRule[] | undefined;
+  /** Present if the service takes sealed attachments. An upload then says whether it is sealed or plain. */
+  readonly needsUploadKind?: true | undefined;
+}
+
 /** An upload that has not begun. A size that is not yet known counts as 0. */
 export interface PlannedUpload {
   readonly sealed: string | undefined;
+  /** Whether the uploader has said that the bytes are not to be sealed. */
+  readonly isPlain: boolean;
   readonly size: number;
   readonly type: string;
 }
 
-/** Why no command takes an upload; undefined if one may. Without rules, one may take every upload. */
-export function whyNoneTakes(
-  rules: readonly UploadRule[] | undefined,
-  { sealed, size, type }: PlannedUpload,
+/** Why an upload must not begin; undefined if it may. */
+export function flawOfPlanned(
+  { uploads, needsUploadKind }: UploadChecks,
+  planned: PlannedUpload,
 ): string | undefined {
-  if (rules === undefined) return undefined;
+  if (needsUploadKind && planned.sealed === undefined && !planned.isPlain) return KIND_NEEDED;
+  return uploads && whyNoneTakes(uploads, planned);
+}
+
+function whyNoneTakes(
+  rules: readonly UploadRule[],
+  { sealed, size, type }: Omit<PlannedUpload, "isPlain">,
+): string | undefined {
   // A plain place takes sealed bytes too, if the program leaves the label out.
   if (sealed !== undefined && !whyNoneTakes(rules, { sealed: undefined, size, type })) return undefined;
   const start = "no command of the service takes";
-  if (rules.length === 0) return `${start} an attachment`;
+  if (rules.length === 0)
+    return `${start} an attachment: declare one with attachment() in a command's schema`;
   const named = rules.filter((rule) => rule.sealed === sealed);
   if (named.length === 0)
     return `${start} ${kindOf(sealed)}, only ${listOf(rules.map((rule) => kindOf(rule.sealed)))}`;

@@ -1,0 +1,60 @@
+// The ids of scheduled commands. They are no secrets: replicas have none, and queries often show the ids.
+import { cancelThrough, type Invocation, isGuarded } from "../interface/invocation.ts";
+import { InvalidArguments } from "../interface/service.ts";
+import { decodeJson } from "../values/canonical-json.ts";
+import { countSize } from "../values/function-guard.ts";
+import { SIZE_STEPS } from "../values/work.ts";
+
+/**
+ * The id of a scheduled command is this text and the command's number, so that no other text is taken for an
+ * id by mistake.
+ */
+export const ID_PREFIX = "scheduled-";
+const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
+/** A service may trim a client's text, cut an id out of it, or change its case. */
+const MENTION = new RegExp(`${ID_PREFIX}(\\d+)`, "gi");
+
+/** Implements `context.cancel` for one call. */
+export class Cancellations {
+  /** The encoded call, because the command may have changed its decoded argument. */
+  readonly #call: Uint8Array;
+  #mentioned: ReadonlySet<number> | undefined;
+
+  constructor(call: Uint8Array) {
+    this.#call = call;
+  }
+
+  cancel(given: unknown, invocation: Invocation): boolean {
+    countSize(SIZE_STEPS.cancellation);
+    const isOfAnyCaller = isGuarded(invocation) && Object(given).anyCaller === true;
+    const number = numberOfId(isOfAnyCaller ? Object(given).id : given);
+    // The service itself has chosen the argument of a scheduled command.
+    const isOwnOnly =
+      isGuarded(invocation) && !isOfAnyCaller && !invocation.isScheduled && this.#mentions(number);
+    const isCancelled = cancelThrough(invocation, number, isOwnOnly);
+    if (isCancelled !== null) return isCancelled;
+    throw new InvalidArguments(
+      `cancel: the call's argument names ${ID_PREFIX}${number}, which another caller has scheduled. ` +
+        "A service that has checked this caller's right writes cancel({ id, anyCaller: true })",
+    );
+  }
+
+  #mentions(number: number): boolean {
+    if (this.#mentioned === undefined) {
+      countSize(SIZE_STEPS.item * this.#call.length);
+      // A client can spell a letter as an escape.
+      const text = JSON.stringify(decodeJson(this.#call));
+      this.#mentioned = new Set(Array.from(text.matchAll(MENTION), ([, digits]) => Number(digits)));
+    }
+    return this.#mentioned.has(number);
+  }
+}
+
+function numberOfId(id: unknown): number {
+  if (typeof id === "string" && ID.test(id)) return Number(id.slice(ID_PREFIX.length));
+  const given = typeof id === "string" ? JSON.stringify(id.slice(0, 60)) : `a value of the type ${typeof id}`;
+  // The text is a part of replies, so it keeps naming a level.
+  throw new Error(
+    `cancel: the argument must be an id that schedule has returned at feature level 4 or higher, not ${given}`,
+  );
+}
