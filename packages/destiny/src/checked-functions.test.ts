@@ -29,8 +29,8 @@ const scale = defineService({
   },
   queries: {
     sum: query({ result: z.int() }, (state) => state.sum),
-    above: query({ result: z.literal("yes").optional() }, (state, min: number) =>
-      state.sum > min ? "yes" : undefined,
+    above: query({ result: z.literal("yes").optional() }, (state, min) =>
+      state.sum > Number(min) ? "yes" : undefined,
     ),
   },
 });
@@ -83,7 +83,7 @@ test("an internal command inside a user's wrapper still refuses clients", async 
   const service = defineService({
     name: "wrapped",
     initial,
-    commands: { run: (state, none, context) => hidden(state, none, context) },
+    commands: { run: (state, none, context) => hidden(state, none as never, context) },
   });
   await expect(testService(service).client("alice").run()).rejects.toThrow("is internal");
 });

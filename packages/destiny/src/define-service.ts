@@ -5,6 +5,7 @@ import type {
   CommandsOver,
   NoFunctions,
   QueriesOver,
+  WithoutAssumedArguments,
 } from "@destiny/core/service/calling/call-types";
 import { partsOf } from "@destiny/core/service/calling/checked-function";
 import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/calling/event-kinds";
@@ -66,6 +67,12 @@ interface Naming<Names extends PropertyKey> {
   readonly commands: Record<Names, unknown>;
 }
 
+/** The functions of a definition, which may assume nothing of an argument that they do not check. */
+interface Checking<Commands, Queries> {
+  readonly commands: WithoutAssumedArguments<Commands>;
+  readonly queries?: WithoutAssumedArguments<Queries>;
+}
+
 /** The names that `schedule` takes: any text, if the commands' names are not known. */
 type Schedulable<Names> = [Names] extends [never] ? string : NoInfer<Names>;
 
@@ -102,6 +109,7 @@ export function defineService<
     Access
   > &
     Naming<Names> &
+    Checking<Commands, Queries> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
@@ -129,6 +137,7 @@ export function defineService<
     Access
   > &
     Naming<Names> &
+    Checking<Commands, Queries> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {

@@ -62,7 +62,7 @@ test("state, arguments and context are inferred inside command and query", () =>
   expectTypeOf<Parameters<Calls["valibot"]>>().toEqualTypeOf<[{ n: number }]>();
   expectTypeOf<Parameters<Calls["ark"]>>().toEqualTypeOf<[{ n: string }]>();
   expectTypeOf<Parameters<Calls["plain"]>>().toEqualTypeOf<[{ id: string }]>();
-  expectTypeOf<Parameters<Calls["mine"]>>().toEqualTypeOf<[]>();
+  expectTypeOf<Parameters<Calls["mine"]>>().toEqualTypeOf<[unknown?]>();
   expectTypeOf<Parameters<Calls["one"]>>().toEqualTypeOf<[(string | undefined)?]>();
   expectTypeOf<Awaited<ReturnType<Calls["one"]>>>().toEqualTypeOf<number | null>();
   expectTypeOf<EventsOf<typeof auction>>().toEqualTypeOf<{

@@ -6,6 +6,7 @@ import type {
   NoFunctions,
   QueriesOver,
   Synchronous,
+  WithoutAssumedArguments,
 } from "../calling/call-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
@@ -36,8 +37,12 @@ export interface Model<Members, State, Events, Erases, Role> {
     readonly commands?: Commands &
       CommandsOver<State, Events, NoInfer<Names>, Erases, Role> &
       Synchronous<Commands> &
+      WithoutAssumedArguments<Commands> &
       Record<Names, unknown>;
-    readonly queries?: Queries & QueriesOver<State, Role> & Synchronous<Queries>;
+    readonly queries?: Queries &
+      QueriesOver<State, Role> &
+      Synchronous<Queries> &
+      WithoutAssumedArguments<Queries>;
   }): ServicePart<Commands, Queries>;
   /**
    * The model's members with the functions of all parts, for `defineService`. Throws a TypeError if two parts

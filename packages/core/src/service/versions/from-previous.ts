@@ -76,8 +76,13 @@ type UnderSameName<Members, Rename extends string> =
   | (Members & { readonly [Key in Rename]?: undefined })
   | (Record<never, never> extends Members ? "unchanged" : never);
 
-type CallMembers<Old, New> = Converter<"argument", ArgumentOf<Old>, ArgumentOf<New>> &
+type CallMembers<Old, New> = ArgumentConverter<ArgumentOf<Old>, ArgumentOf<New>> &
   Converter<"result", Answer<New>, Answer<Old>>;
+
+/** An `unknown` argument may be a placeholder, as in `(state, _, context)`, for which clients pass nothing. */
+type ArgumentConverter<From, To> = [unknown, undefined] extends [From, To]
+  ? { readonly argument?: (value: From) => To }
+  : Converter<"argument", From, To>;
 
 type ArgumentOf<Function> = FirstOf<Arguments<Function>>;
 type FirstOf<List> = List extends readonly [] ? undefined : List extends readonly unknown[] ? List[0] : never;
