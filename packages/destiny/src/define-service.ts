@@ -140,6 +140,50 @@ export function defineService<
     Checking<Commands, Queries> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
+/** Either form. TypeScript reports only the error of the last overload, which must therefore know both. */
+export function defineService<
+  Kinds extends CollectionKinds,
+  State extends object,
+  Commands extends object,
+  Queries extends object = NoFunctions,
+  Events extends EventKinds = EventKinds,
+  Founding = unknown,
+  Old = unknown,
+  Before = unknown,
+  Names extends PropertyKey = never,
+  const Role extends string = string,
+  Access extends AccessKeys = never,
+>(
+  definition: (
+    | CollectionsDefinition<
+        Kinds,
+        Commands,
+        Queries,
+        Events,
+        Founding,
+        Old,
+        Before,
+        Schedulable<Names>,
+        Role,
+        Access
+      >
+    | ServiceDefinition<
+        State,
+        Commands,
+        Queries,
+        Events,
+        Founding,
+        Old,
+        Before,
+        Schedulable<Names>,
+        Role,
+        Access
+      >
+  ) &
+    Naming<Names> &
+    Checking<Commands, Queries> &
+    NamingAccess<Access>,
+): Service<Commands, Queries, EventsOf<Events, "output">>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {
   return callableService(definition);
 }

@@ -72,7 +72,9 @@ test("the service decides who uploads and downloads, and a query takes nothing",
   await ann.add({ list: [file] });
   const callers = [ann, bob, tested.user("eve", { roles: ["auditor"] })];
   expect(await Promise.all(callers.map((each) => read(each, file)))).toEqual(["terms", "FORBIDDEN", "terms"]);
-  await expect(attachmentsOf(tested.client("banned")).upload("x", { type: "image/png" })).rejects.toMatchObject({
+  await expect(
+    attachmentsOf(tested.client("banned")).upload("x", { type: "image/png" }),
+  ).rejects.toMatchObject({
     code: "FORBIDDEN",
   });
 });
