@@ -114,8 +114,9 @@ function unlistedMessage(
   key: Uint8Array | undefined,
 ): string {
   return [
-    `the cluster does not admit this key${options.key && !options.certificate ? ", unless it has a --certificate" : ""}`,
+    "the cluster does not admit this key",
     ...(mayHaveExecuted ? ["The call may have executed"] : []),
+    ...(options.key && !options.certificate ? ["If it is a user's key, add --certificate"] : []),
     admissionAdvice(key && publicKeyOf(key), adviceWordsOf(options)),
   ].join(". ");
 }

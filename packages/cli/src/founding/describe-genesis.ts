@@ -31,6 +31,7 @@ const CLIENTS_SHOWN_MAX = 20;
 /** How much of the founding data is printed. */
 const FOUNDING_SHOWN_MAX = { lines: 60, columns: 200 } as const;
 const NO_QUOTA = "none, so one client can fill all disks: assemble takes --quota";
+const OWN_KEY = "client.key and the gateways: destiny clients add admits further keys";
 
 type Row = readonly [string, string];
 
@@ -130,15 +131,16 @@ function sectionsOf(genesis: Genesis, named: NamedExport): Section[] {
   ];
 }
 
-/** What a new cluster has taken from the options that grant rights or room; empty if none was given. */
+/** Who may call and read a new cluster, and what it has taken from the options that grant rights or room. */
 export function describeGrants(
   genesis: Genesis,
   given: Partial<Record<"admins" | "clients" | "access" | "quota" | "share", unknown>>,
 ): string {
   const { quotaBytes = 0, shareBytes = 0 } = genesis.parameters;
+  const hasOnlyOwnKey = !given.clients && genesis.start === undefined && genesis.admission.type === "list";
   const rows: Row[] = [
     ...(given.admins ? under("administrators", administratorLines(genesis)) : []),
-    ...(given.clients ? under("clients", clientLines(genesis)) : []),
+    ...under("clients", hasOnlyOwnKey ? [OWN_KEY] : clientLines(genesis)),
     ...under("names", nameLines(genesis)),
     ...under("issuers", issuerLines(genesis)),
     ...(given.access ? under("access rules", accessLines(genesis)) : []),

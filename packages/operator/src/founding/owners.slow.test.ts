@@ -110,7 +110,11 @@ test("a gateway's key neither brings a retired client back unnoticed, nor keeps 
     `WARNING: replica 4 gets the key ${card.gatewayKey} "b"`,
   );
   expect(change([{ type: "add", card: machine }]).text).not.toContain("gets the key");
-  const { next } = change([{ type: "add", card: withGatewayKey(b.keys.administrators) }, RETIRE]);
+  // With external signers, no replica may hold an administrator's key at all.
+  const { next } = change([{ type: "add", card: withGatewayKey(b.keys.administrators) }, RETIRE], {
+    ...genesis,
+    replicas: genesis.replicas.map((each) => ({ ...each, signer: { ...each.signer, external: undefined } })),
+  });
   expect(next.administrators?.keys).not.toContain(b.keys.administrators[0]);
 });
 

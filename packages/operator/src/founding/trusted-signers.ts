@@ -16,7 +16,7 @@ export function checkFoundersSigners(genesis: Genesis): void {
 /** The refusal of a founding in which these `machines` have embedded signers that the protocol would trust. */
 export function embeddedSignerError(protocol: string, machines: string): ConfigurationError {
   return new ConfigurationError(
-    `${protocol} trusts its signers, so one founder could break agreement with the embedded signer of ${machines}: ` +
+    `the protocol ${protocol} trusts its signers, so one founder could break agreement with the embedded signer of ${machines}: ` +
       `make all cards with destiny keys --founding and no --protocol, which gives ${DEFAULT_PROTOCOL}, or give each an external signer with --signer`,
   );
 }
