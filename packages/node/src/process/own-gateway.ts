@@ -290,7 +290,7 @@ function localAddressOf(address: ReplicaAddress, { configuration, ports }: Runni
 function provableKey({ genesis, self }: ReplicaConfiguration, key: Uint8Array): Uint8Array {
   if (isHistoryClosed(genesis)) {
     const message =
-      "The cluster's history is closed, and a proof could show other clients' data. Ask for the receipt of a query.";
+      "The cluster's history is closed, and a proof could show other clients' data. Ask for the receipt of a query, or open the history with: destiny history --readers clients";
     throw new HttpError(403, "access-denied", message);
   }
   if (mayReadAll(genesis, self.gatewayKey)) return key;

@@ -13,6 +13,7 @@ import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
   type ClientOptions,
+  adviceWordsOf,
   descriptionPath,
   findCluster,
   withClusterOptions,
@@ -27,6 +28,7 @@ import { tlsFilesOf, tlsOptions } from "../../gateway/tls-flags.ts";
 import { idempotencyOptions } from "../../options/idempotency-flags.ts";
 import { checkReplica, decimal, whole } from "../../options/options.ts";
 import { originOption } from "../../options/replica-options.ts";
+import { ownCommand } from "../../output/command-name.ts";
 import { aborted, interruption } from "../../output/interruption.ts";
 import { printLine } from "../../output/print.ts";
 
@@ -183,10 +185,12 @@ async function settingsOf(
   const tokenFile = tokenFileOf(options);
   const origins = [...(options.origin ?? []), ...(signIn?.origins ?? [])];
   const { sealingKey = signIn?.sealingFile } = options;
+  // The log and the answers over HTTP do not pass through `asTyped`.
+  const words = { ...adviceWordsOf(options), command: ownCommand() };
   const onEpoch = keepClientFile(descriptionPath(options));
   return {
     trustedProxies: options.trustedProxy,
-    client: { cluster, ...own, onEpoch, ...(coordinator !== undefined && { coordinator }) },
+    client: { cluster, ...own, onEpoch, words, ...(coordinator !== undefined && { coordinator }) },
     listen,
     requestsMax,
     origins,

@@ -166,8 +166,7 @@ async function init(options: InitOptions, command: Command): Promise<void> {
   printCluster(genesis, directory, dir, hostTemplate !== undefined);
   if (genesis.programDigest !== undefined)
     printLine(`\nReplicas start only with the program that has the digest ${genesis.programDigest}.`);
-  const grants = describeGrants(genesis, options);
-  if (grants !== "") printLine(`\n${grants}`);
+  printLine(`\n${describeGrants(genesis, options)}`);
 }
 
 function printCluster(genesis: Genesis, directory: string, typed: string, hasHosts: boolean): void {

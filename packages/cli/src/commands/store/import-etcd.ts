@@ -9,6 +9,7 @@ import { withEtcdStore } from "@destiny/node/process/gateway/open-etcd-store";
 import { isPrivateUrl } from "@destiny/system/network/private-url";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
+  adviceWordsOf,
   type ClientOptions,
   certificateOf,
   certificateOption,
@@ -98,6 +99,7 @@ async function importEtcd(url: string | undefined, options: ImportOptions): Prom
   const connection = {
     cluster: findCluster(options),
     seed: readClientKey(options.key),
+    words: adviceWordsOf(options),
     certificate: certificateOf(options),
     onEpoch: keepClientFile(descriptionPath(options)),
   };
