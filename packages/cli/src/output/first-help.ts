@@ -8,7 +8,7 @@ Write an application:
   dev       run that project's cluster and page, and apply saved edits
 
 Try a cluster:
-  up        run a cluster here; with --protocol dqpbft it survives an intruder
+  up        run four replicas here, of which one may be taken over
   call      call a command or query of its service
   data      show its data and its latest calls
   status    show whether it works, and what needs attention

@@ -145,7 +145,7 @@ function findEpoch(dir: string | undefined, options: StatusOptions): Promise<Pre
   if (isThere(genesis)) return presentEpoch(dir, readGenesis(genesis));
   if (isThere(client)) return remoteEpoch(client);
   throw new UsageError(
-    `there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)} --protocol dqpbft, with --program FILE for your own service`,
+    `there is no cluster in ${dir}: to start one, destiny up --dir ${shellWord(dir)}, with --program FILE for your own service`,
   );
 }
 
