@@ -255,7 +255,7 @@ test("among several organisations, one that floods the events is slowed, and a s
   ]);
 });
 
-test("after any writes, a restarted replica has the same state, and deleting the data frees the reserve", () => {
+test("after any writes, a restarted replica has the same state, and deleting the data frees the reserve", async () => {
   const names = ["acme/0", "acme/1", "acme-app", "beta/0"];
   const write = fc.tuple(
     fc.constantFrom(...names),
@@ -275,5 +275,5 @@ test("after any writes, a restarted replica has the same state, and deleting the
     for (const key of range(12)) both[0]?.run("beta/0", encodeDelete(`${key}`));
     expect(both[0]?.status.reserve).toBeUndefined();
   });
-  fc.assert(property, { numRuns: 6 });
+  await fc.assert(property, { numRuns: 6 });
 });

@@ -4,10 +4,11 @@ import type { StateObserver } from "../interface/state-observer.ts";
 import type { StateView } from "../interface/state-view.ts";
 import type { HeldState, Snapshots, StateFunctions } from "../storage/held-state.ts";
 import { SnapshotPages, type Snapshotted } from "../storage/snapshot-pages.ts";
-import { decodeJson, encodeJson, ownedCopy } from "../values/canonical-json.ts";
+import { ownedCopy } from "../values/canonical-json.ts";
 import type { Json } from "../values/checked-data.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { copyData } from "../values/plain-data.ts";
+import { decodeStateJson, encodeStateJson } from "./state-json.ts";
 import { Transaction } from "./transaction.ts";
 
 /**
@@ -49,13 +50,13 @@ export class PlainState<State extends object> implements HeldState<State>, Snaps
   }
 
   snapshot(): Uint8Array {
-    return encodeJson(this.#root);
+    return encodeStateJson(this.#root);
   }
 
   restore(bytes: Uint8Array): void {
-    const state = decodeJson(bytes);
+    const state = decodeStateJson(bytes);
     if (typeof state !== "object" || state === null) throw new DecodeError("a state is an object or a list");
-    checkCanonical(bytes, encodeJson(state));
+    checkCanonical(bytes, encodeStateJson(state));
     this.#root = rootOf(state);
   }
 }

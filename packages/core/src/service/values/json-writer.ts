@@ -46,6 +46,11 @@ export function briefJsonOf(data: CheckedData): Uint8Array {
   return write(data, "", TEXT_BYTES_MAX, 0) as Uint8Array;
 }
 
+/** As {@link briefJsonOf}, in memory of its own, and also beyond the length of a text. */
+export function longJsonOf(data: CheckedData): Uint8Array {
+  return (write(data, "", Number.POSITIVE_INFINITY, 0) as Uint8Array).slice();
+}
+
 /** As {@link briefJsonOf}, as work of the running call and in memory of its own. */
 export function ownedJsonOf(data: CheckedData): Uint8Array {
   return (write(data, "", TEXT_BYTES_MAX, SIZE_STEPS.writtenByte) as Uint8Array).slice();
@@ -111,7 +116,7 @@ function bytesUpTo(end: number): Uint8Array {
 }
 
 function grow(end: number): void {
-  const room = TEXT_BYTES_MAX - output.dropped;
+  const room = output.keptMax === Number.POSITIVE_INFINITY ? output.keptMax : TEXT_BYTES_MAX - output.dropped;
   if (end > room) throw new RangeError("Invalid string length");
   const larger = new Uint8Array(Math.min(2 * end, room));
   larger.set(output.bytes);
