@@ -38,6 +38,8 @@ export class Charges {
   /** The size of these records themselves. */
   ownBytes: number;
   readonly #records: Entries;
+  /** The sums that have changed since the last checkpoint. */
+  readonly #changed = new Map<Digest, number>();
 
   constructor(records: Entries) {
     this.#records = records;
@@ -45,7 +47,14 @@ export class Charges {
   }
 
   of(holder: Digest): number {
-    return this.ownBytes === 0 ? 0 : this.#read(keyOf(HOLDER, holder));
+    return this.#changed.get(holder) ?? this.#read(keyOf(HOLDER, holder));
+  }
+
+  /** To be called before each checkpoint. */
+  flush(): void {
+    for (const [holder, sum] of this.#changed) this.#write(keyOf(HOLDER, holder), sum);
+    this.#changed.clear();
+    this.#write(OWN_BYTES_KEY, this.ownBytes);
   }
 
   /** Without `mayRecord`, the plan adds no record, and so needs no room. */
@@ -55,7 +64,7 @@ export class Charges {
       const { name, bytesBefore, bytesAfter } = change;
       if (bytesAfter === bytesBefore) continue;
       const key = keyOf(kind, name);
-      const found = this.#find(key);
+      const found = bytesBefore === 0 ? undefined : this.#find(key);
       let unrecorded = bytesAfter - bytesBefore;
       if (found !== undefined)
         unrecorded -= planChange(plan, key, found, recordedAfter(found, change, payer));
@@ -69,7 +78,6 @@ export class Charges {
   }
 
   apply({ postings, records }: ChargePlan): void {
-    const before = this.ownBytes;
     for (const { key, record, isNew } of records) {
       const { caller, party, bytes } = record;
       if (bytes === 0) this.#records.delete(key);
@@ -79,7 +87,6 @@ export class Charges {
     // A sum ends at zero, so the refunds come last.
     for (const posting of postings) if (posting.bytes > 0) this.#post(posting);
     for (const posting of postings) if (posting.bytes < 0) this.#post(posting);
-    if (this.ownBytes !== before) this.#write(OWN_BYTES_KEY, this.ownBytes);
   }
 
   /** Gives the creator of a deleted entry back what it has paid. */
@@ -99,10 +106,9 @@ export class Charges {
 
   /** Returns the change of `ownBytes`. */
   #add(holder: Digest, bytes: number): number {
-    const key = keyOf(HOLDER, holder);
-    const before = this.#read(key);
+    const before = this.of(holder);
     const after = Math.max(0, before + bytes);
-    this.#write(key, after);
+    this.#changed.set(holder, after);
     const change = CHARGE_BYTES.sum * (Math.sign(after) - Math.sign(before));
     this.ownBytes += change;
     return change;

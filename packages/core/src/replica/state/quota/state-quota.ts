@@ -195,6 +195,7 @@ export class StateQuota implements DirectPart {
     const records = present(this.#records, "an open quota at a checkpoint");
     this.account.onCheckpoint();
     SequenceShares.flush(this.sequences, records);
+    this.#reserve?.charges.flush();
     const { pagedBytes, plainLimitBytes } = this.sizes;
     const has = (pagedBytes === null ? 0 : HAS.pagedBytes) | (plainLimitBytes === null ? 0 : HAS.plainLimit);
     if (has === 0 && this.disks.isEmpty) return void records.delete(RECORD_KEY);
@@ -270,12 +271,7 @@ export class StateQuota implements DirectPart {
     this.#plainLimitBytes = plain?.bytes ?? null;
     this.#refusal =
       this.#limits.lackOfRoom(growth, growth < 0 ? 0 : eventBytes, growth, scheduledBytes) ??
-      (plain && lackInPlain(plain, growth, this.#mayExceed)) ??
-      this.#lackInReserve(
-        growthOfPages(growth),
-        [...this.sizes.rooms, ...(plain ? [plain] : [])],
-        scheduledBytes,
-      );
+      this.#lackForPages(growth, plain, scheduledBytes);
     if (this.#refusal !== null) throw new Error(this.#refusal);
     this.#reservedBytes = growth;
   }
@@ -372,15 +368,28 @@ export class StateQuota implements DirectPart {
 
   /** Whether a command that begins now can reach a reserve. Far from that, commands run without a journal. */
   #mayReachReserve(): boolean {
-    const { sizes } = this;
     const reserve = this.#reserve;
-    if (reserve === null || sizes.quotaBytes === Number.POSITIVE_INFINITY) return false;
     const { uncheckedRoomBytes } = QUOTA_LIMITS;
-    // The size with the history spares the usual command a lookup.
-    const most = sizes.serviceBytes + sizes.attachedBytes + reserve.charges.ownBytes + uncheckedRoomBytes;
-    if (this.disks.capacity === AMPLE && RESERVE_LIMITS.perSharedLimit * most < sizes.quotaBytes)
-      return false;
-    return sizes.rooms.some((room) => reserve.takenOf(room, uncheckedRoomBytes) > 0);
+    if (reserve === null || this.#isBelowReserves(uncheckedRoomBytes, this.sizes.quotaBytes)) return false;
+    return this.sizes.rooms.some((room) => reserve.takenOf(room, uncheckedRoomBytes) > 0);
+  }
+
+  /** A quick test for the usual command: after this growth, the state is below the largest reserve of a limit. */
+  #isBelowReserves(growth: number, limitBytes: number): boolean {
+    const { serviceBytes, attachedBytes } = this.sizes;
+    const bytes = serviceBytes + attachedBytes + (this.#reserve?.charges.ownBytes ?? 0) + growth;
+    return this.disks.capacity === AMPLE && RESERVE_LIMITS.perSharedLimit * bytes < limitBytes;
+  }
+
+  #lackForPages(growth: number, plain: Room | null, scheduledBytes: number): string | null {
+    const { sizes } = this;
+    const limitBytes = Math.min(sizes.quotaBytes, plain?.bytes ?? Number.POSITIVE_INFINITY);
+    this.#plan = null;
+    if (!this.#hasCharges && this.#isBelowReserves(Math.max(0, growth), limitBytes)) return null;
+    return (
+      (plain && lackInPlain(plain, growth, this.#mayExceed)) ??
+      this.#lackInReserve(growthOfPages(growth), [...sizes.rooms, ...(plain ? [plain] : [])], scheduledBytes)
+    );
   }
 
   /** Plans the charges of the running command or upload, or says why it does not fit into a reserve. */
