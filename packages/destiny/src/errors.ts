@@ -113,8 +113,8 @@ export type ErrorCode =
    */
   | "LIMIT_EXCEEDED"
   /**
-   * The write would exceed the state's quota or this client's share, or the disks are nearly full. Nothing
-   * has changed. Reads and deletes still work.
+   * The write would exceed the state's quota, this client's part of it or the limit of a plain state, or the disks
+   * are nearly full. Nothing has changed. Reads and deletes still work.
    */
   | "QUOTA_EXCEEDED"
   /** The reason of a lock's signal: the lock was released or lost, or its lease was not renewed in time. */

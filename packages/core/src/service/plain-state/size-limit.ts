@@ -15,7 +15,8 @@ export const PLAIN_REMEDY = "move the state into collections with an upgrade";
 
 /**
  * The limit of a state that has this size when the limit begins to apply. A large state may double, but goes at
- * most half of the way to the longest text. The rest is a margin, because growth is counted only approximately.
+ * most half of the way to the longest text, beyond which a state takes too much memory and time. The rest is a margin,
+ * because growth is counted only approximately.
  */
 export function plainLimitFor(bytes: number): number {
   return Math.max(PLAIN_LIMITS.bytes, bytes, Math.min(2 * bytes, Math.floor((bytes + TEXT_BYTES_MAX) / 2)));
