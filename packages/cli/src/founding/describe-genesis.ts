@@ -1,11 +1,10 @@
-import { hash } from "node:crypto";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { DEFAULT_RETENTION, newClusterParameters } from "@destiny/core/parameters";
-import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { toHex } from "@destiny/core/wire/hex";
 import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
 import { keyWithName, mistakeInNames, quoteName } from "@destiny/node/genesis/client-names";
+import { foundingDigestOf } from "@destiny/node/genesis/founding-data";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
 import { describeReaders, historyOf, isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { issuersOf } from "@destiny/node/genesis/issuers";
@@ -72,7 +71,7 @@ export function factsOfGenesis(
     organisations: genesis.organisations,
     programDigest: genesis.programDigest ?? null,
     founding: genesis.founding ?? null,
-    foundingDigest: genesis.founding === undefined ? null : digestOf(genesis.founding),
+    foundingDigest: foundingDigestOf(genesis) ?? null,
     parameters: unusualParameters(genesis),
     export: from === undefined ? null : factsOfExport(from),
     survives: describeSurvival(genesis),
@@ -222,8 +221,10 @@ function historyRows(genesis: Genesis): Row[] {
   return [["history", describeReaders(genesis)], ...under("auditors", history.auditors)];
 }
 
-function foundingLines({ founding }: Genesis): string[] {
-  if (founding === undefined) return ["none"];
+function foundingLines(genesis: Genesis): string[] {
+  const { founding } = genesis;
+  const digest = foundingDigestOf(genesis);
+  if (founding === undefined) return [digest === undefined ? "none" : `not in this copy; SHA-256 ${digest}`];
   const { lines, columns } = FOUNDING_SHOWN_MAX;
   // A character that is invisible or that reverses the text could make a founder misread the data.
   const all = JSON.stringify(founding, undefined, 2)
@@ -234,7 +235,7 @@ function foundingLines({ founding }: Genesis): string[] {
   return [
     ...shown.map((line) => (line.length > columns ? `${line.slice(0, columns)}…` : line)),
     ...(isCut ? [`NOT shown in full (${all.length} lines): --json has all of it`] : []),
-    `SHA-256 of its canonical JSON: ${digestOf(founding)}`,
+    `SHA-256 of its canonical JSON: ${digest}`,
   ];
 }
 
@@ -334,8 +335,4 @@ function under(label: string, lines: readonly string[]): Row[] {
 function spell({ host, port }: HostPort, known?: string): string {
   if (host === known) return String(port);
   return `${host.includes(":") ? `[${host}]` : host}:${port}`;
-}
-
-function digestOf(value: NonNullable<Genesis["founding"]> | null): string {
-  return hash("sha256", encodeJson(value), "hex");
 }

@@ -1,7 +1,5 @@
-import { encodeJson } from "@destiny/core/service/values/canonical-json";
-import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { quoteName } from "@destiny/node/genesis/client-names";
-import { readFoundingFile } from "@destiny/node/genesis/founding-data";
+import { foundingDigestOf, readFoundingFile } from "@destiny/node/genesis/founding-data";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { historyOf } from "@destiny/node/genesis/history-readers";
 import { issuersOf } from "@destiny/node/genesis/issuers";
@@ -116,16 +114,17 @@ export async function foundingPlan(
 
 /** Throws if the options ask for other founding data or other clients than an existing cluster has. */
 export function checkFoundedAlike(genesis: Genesis, options: FoundingOptions, directory: string): void {
-  const { founding, admission, replicas } = genesis;
+  const { admission, replicas } = genesis;
   const refuse = (flag: string, what: string): never => {
     throw new UsageError(
       `the cluster in ${directory} was made ${what}: leave ${flag} out, or take a new --dir, or delete that folder with its data`,
     );
   };
   if (options.with !== undefined) {
-    const given = encodeJson(readFoundingFile(options.with));
-    if (founding === undefined) refuse("--with", "without founding data");
-    else if (!sameBytes(given, encodeJson(founding))) refuse("--with", "with other founding data");
+    const given = foundingDigestOf({ founding: readFoundingFile(options.with) });
+    const kept = foundingDigestOf(genesis);
+    if (kept === undefined) refuse("--with", "without founding data");
+    else if (given !== kept) refuse("--with", "with other founding data");
   }
   checkSameHistory(genesis, options, directory);
   checkSameIssuers(genesis, options, directory);

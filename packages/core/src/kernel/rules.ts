@@ -21,6 +21,8 @@ const FIRST_LEVEL = {
    * withholds both, because libraries before 0.5.0 could not decode them.
    */
   uniformReads: 10,
+  /** A new cluster's identity and handovers have only the digest of the founding data. Level 9 cannot read that. */
+  foundingDigests: 10,
   /** Readers may ask where a restore has moved the first event. Level 9 cannot decode that question. */
   eventOrigin: 10,
   /** A command may ask that its idempotency key stay for a day where there is room. Level 9 finds it malformed. */

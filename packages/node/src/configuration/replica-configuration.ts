@@ -10,6 +10,7 @@ import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openShareSigner, type SchemeKeys, shareKeyOf, shareKeysOf } from "@destiny/crypto/certificates/keys";
 import type { ShareSigner } from "@destiny/crypto/certificates/scheme";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
+import { lacksFounding } from "@destiny/runtime/program/epoch-terms";
 import { readText } from "@destiny/system/files/read-text";
 import { checkSecretFile } from "../files/secret-file.ts";
 import { memberOf } from "../genesis/epoch.ts";
@@ -117,6 +118,7 @@ export function configurationIn(
   if (genesis === undefined || self === undefined) return null;
   if (publicKeyOf(fromHex(secrets.gatewaySeed)) !== self.gatewayKey)
     throw wrongSecretError("gatewaySeed", keys);
+  checkHasFounding(genesis, resolve(directory, settings.genesis));
   const entries = known
     .slice(0, known.indexOf(genesis) + 1)
     .flatMap(({ replicas }) => replicas.filter((replica) => memberOf(replica) === memberOf(self)));
@@ -143,6 +145,12 @@ export function configurationIn(
     limits: settings.limits,
     tlsKeyPem: readTlsKey(join(keys, FILES.tlsKey), self),
   };
+}
+
+/** Throws {@link ConfigurationError} if a member of this epoch could not compute the cluster's first state. */
+function checkHasFounding(genesis: Genesis, file: string): void {
+  if ((genesis.epoch ?? genesis.start) !== undefined || !lacksFounding(genesis)) return;
+  throw new ConfigurationError(`${file} lacks the founding data: copy the genesis from a founder`);
 }
 
 /**

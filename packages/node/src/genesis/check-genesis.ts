@@ -21,7 +21,7 @@ import { checkAccessRules } from "./access-rules.ts";
 import { checkRemovedClients } from "./admission.ts";
 import { checkLevel } from "./check-level.ts";
 import { checkClientNames } from "./client-names.ts";
-import { checkFoundingValue } from "./founding-data.ts";
+import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { checkHistory } from "./history-readers.ts";
 import { checkIssuers } from "./issuers.ts";
@@ -56,7 +56,7 @@ export function checkGenesis(genesis: Genesis): void {
   checkSealingKeys(genesis);
   checkAdministrators(genesis);
   checkExternalSigners(genesis);
-  if (genesis.founding !== undefined) checkFoundingValue(genesis.founding, '"founding"');
+  checkFounding(genesis);
   checkAccessRules(genesis);
   checkHistory(genesis);
   checkOwners(genesis);

@@ -6,6 +6,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import type { Handover } from "@destiny/core/wire/members/handover";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { describeCluster } from "./describe-cluster.ts";
+import { withoutFounding } from "./founding-data.ts";
 import type { Genesis } from "./genesis.ts";
 import { parseGenesis } from "./read-genesis.ts";
 
@@ -17,7 +18,7 @@ import { parseGenesis } from "./read-genesis.ts";
 export function encodeDescription(next: Genesis): Uint8Array {
   // `slotsBefore` is left out, because it is unknown when the change is approved. The handover supplies it.
   const client = clusterDescriptionToJson({ ...describeCluster(next), slotsBefore: undefined });
-  const json = { client, genesis: next };
+  const json = { client, genesis: withoutFounding(next) };
   return encodeJson(JSON.parse(JSON.stringify(json)));
 }
 

@@ -9,6 +9,7 @@ import type { Preamble } from "@destiny/core/wire/statement";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type EpochTerms, parametersOf } from "@destiny/runtime/program/epoch-terms";
+import { withoutFounding } from "./founding-data.ts";
 
 export { parametersOf };
 
@@ -178,14 +179,18 @@ export function clusterOf(genesis: Genesis): Digest {
   return digestOf(identityOf(genesis));
 }
 
-/** The canonical encoding of a genesis, whose digest is the cluster's identity. */
+/** The canonical encoding of a genesis, whose digest is the cluster's identity. Replicas give it to anybody. */
 export function identityOf(genesis: Genesis): Uint8Array {
   const replicas = genesis.replicas.map(({ status: _, ...replica }) => {
     if (genesis.format === 1) return replica;
     const { mesh: _m, client: _c, http: _h, ...who } = replica;
     return who;
   });
-  return encodeJson({ ...genesis, parameters: identityParametersOf(genesis.parameters), replicas });
+  return encodeJson({
+    ...withoutFounding(genesis),
+    parameters: identityParametersOf(genesis.parameters),
+    replicas,
+  });
 }
 
 /**

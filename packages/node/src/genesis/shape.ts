@@ -228,6 +228,7 @@ export const genesisShape: z.ZodType<Genesis> = z.strictObject({
   service: serviceId.optional(),
   programDigest: hexOf(32).optional(),
   founding: z.custom<Json>().optional(),
+  foundingDigest: hexOf(32).optional(),
   replicas: z.array(genesisReplicaShape).max(REPLICAS_MAX, `can be ${REPLICAS_MAX} at most`),
   schemes: z.strictObject({ commits: schemeShape, replies: schemeShape, fast: schemeShape.optional() }),
   admission: z.discriminatedUnion("type", [

@@ -339,6 +339,7 @@ export class EpochRun {
           reports: {
             unfit: () => services.current?.preparation.unfit ?? [],
             work: () => ({ ...this.shared.serviceLog?.peaks.record, limits: services.workLimits }),
+            founding: known.all[0]?.founding,
           },
         }),
         configuration.genesis,

@@ -107,8 +107,9 @@ export async function editedReplicaProgram(editsFile: string): Promise<never> {
   const directory = configuredDirectory();
   if (process.send === undefined || directory === undefined)
     throw new ConfigurationError("only destiny up --watch can give --edits");
-  const epoch = present(readEpochs(directory).at(-1), "the genesis");
-  const edits = new EditedPrograms(editsFile, () => interceptReplicaProgram());
+  const epochs = readEpochs(directory);
+  const epoch = present(epochs.at(-1), "the genesis");
+  const edits = new EditedPrograms(editsFile, () => interceptReplicaProgram(), epochs[0]?.founding);
   const service = edits.programOf({ programDigest: await edits.load(epoch) });
   process.on("message", (message: { edit?: EditQuestion }) => {
     if (message.edit !== undefined) void edits.answer(message.edit).then((edit) => tellParent({ edit }));

@@ -10,6 +10,7 @@ import type { MemberCard } from "@destiny/node/configuration/member-card";
 import { protocolOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { encodeDescription } from "@destiny/node/genesis/description";
 import { memberOf } from "@destiny/node/genesis/epoch";
+import { withoutFounding } from "@destiny/node/genesis/founding-data";
 import { clusterOf, GENESIS_FORMAT, type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { causesForBridge } from "@destiny/node/genesis/older-data";
 import { withQuota } from "@destiny/node/genesis/quota";
@@ -54,7 +55,7 @@ export function draftNext(basis: Basis, intent: Intent, firstAdministrators?: Ad
     intent.type === "admins" ? intent.administrators : (current.administrators ?? firstAdministrators);
   const parameters = parametersFor(kept, seats.length);
   const next = withGateways(current, {
-    ...withSeats(kept, seats),
+    ...withSeats(withoutFounding(kept), seats),
     format: GENESIS_FORMAT,
     identity: toHex(clusterOf(current)),
     epoch: (current.epoch ?? 0) + 1,

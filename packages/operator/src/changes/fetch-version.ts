@@ -25,7 +25,7 @@ export interface VersionReader extends Pick<CertifiedReader, "cluster"> {
   readonly links: Pick<CertifiedReader["links"], "start">;
 }
 
-interface Asking {
+export interface Asking {
   readonly reader: VersionReader;
   readonly name: string;
   readonly signal: AbortSignal;
@@ -44,24 +44,35 @@ export async function fetchVersion(
 ): Promise<CarriedVersion | null> {
   const name = keptNameOf(epoch);
   if (name === null) return null;
-  const { replicas, faults } = reader.cluster;
-  const stop = new AbortController();
-  const deadline = new Countdown(FILE_MILLIS, () => stop.abort());
   const digests: string[] = [];
-  let ended = 0;
-  const isPatient = (): boolean => ended < faults.quorum;
-  const asking = { reader, name, isPatient, signal: AbortSignal.any([signal, stop.signal]) };
-  const ask = async ({ id }: { readonly id: ReplicaId }): Promise<CarriedVersion> => {
-    const text = await download(asking, id).finally(() => {
-      ended += 1;
-    });
+  return await fetchFirst({ reader, name, signal }, (text, id) => {
     const file = checkCarried(text, epoch, `the file of replica ${id}`);
     digests.push(file.digest);
-    const isAgreed = digests.filter((each) => each === file.digest).length >= faults.oneCorrect;
+    const isAgreed =
+      digests.filter((each) => each === file.digest).length >= reader.cluster.faults.oneCorrect;
     if (!(isAgreed || file.digest === epoch.programDigest))
       throw new Error("too few replicas have this code");
     // A replica could add text that the digest does not cover.
     return { ...file, text: encodeVersion(file.service, file.modules) };
+  });
+}
+
+/** Asks all replicas for the text of a name. Gives the first that `accept` does not throw for, or null. */
+export async function fetchFirst<T>(
+  { reader, name, signal }: Omit<Asking, "isPatient">,
+  accept: (text: string, replica: ReplicaId) => T,
+): Promise<T | null> {
+  const { replicas, faults } = reader.cluster;
+  const stop = new AbortController();
+  const deadline = new Countdown(FILE_MILLIS, () => stop.abort());
+  let ended = 0;
+  const isPatient = (): boolean => ended < faults.quorum;
+  const asking = { reader, name, isPatient, signal: AbortSignal.any([signal, stop.signal]) };
+  const ask = async ({ id }: { readonly id: ReplicaId }): Promise<T> => {
+    const text = await download(asking, id).finally(() => {
+      ended += 1;
+    });
+    return accept(text, id);
   };
   const found = await Promise.any(replicas.map(ask)).catch(() => null);
   deadline.stop();

@@ -35,6 +35,8 @@ const INHERITANCES: Record<keyof Genesis, Inheritance | null> = {
     pinProgram,
   }),
   founding: ({ founding }) => ({ founding }),
+  // The export has the state, so the new cluster runs no `initial`, and needs no data that the export only names.
+  foundingDigest: () => ({}),
   // The only administrator's key may be lost or stolen, and whoever restores a cluster alone sees all its keys anyway.
   administrators: (old, { administrators = severalAdministratorsOf(old) }) => ({ administrators }),
   admission: (old, chosen) => ({

@@ -7,6 +7,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
 import { withNames } from "@destiny/node/genesis/client-names";
+import { foundingTermsOf } from "@destiny/node/genesis/founding-data";
 import { GENESIS_FORMAT, type Genesis, type GenesisClientPolicy } from "@destiny/node/genesis/genesis";
 import { auditorServersFor, firstHistory } from "@destiny/node/genesis/history-readers";
 import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
@@ -120,7 +121,7 @@ function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | u
     name,
     protocol,
     parameters,
-    founding,
+    ...foundingTermsOf(founding, parameters),
     start,
     replicas: [],
     service: service && { name: service.name, version: service.version },

@@ -8,6 +8,7 @@ import { keptNameOf } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { CarriedCode, type CodePlaces } from "../export/carried-code.ts";
 import { type CodeChoice, EpochPrograms } from "./epoch-programs.ts";
 import type { AuditedServices } from "./epoch-replay.ts";
+import { withFoundingIn } from "./founding-file.ts";
 import { isLaterLevel, readNextEpoch } from "./later-level.ts";
 
 export type { CodeChoice };
@@ -53,6 +54,7 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
       await this.prepare?.(pending);
       return true;
     },
+    founded: (genesis) => (options.dir === undefined ? genesis : withFoundingIn(options.dir, genesis)),
     get current() {
       return versions?.current ?? null;
     },

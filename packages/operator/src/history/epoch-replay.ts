@@ -25,6 +25,8 @@ export interface AuditedServices extends Pick<ServiceVersions, "open" | "convert
   prepare?(...epochs: readonly Genesis[]): Promise<void>;
   /** As `prepare`, for a pending change. Returns false if its code is not at hand. */
   prepareChange?(change: Change): Promise<boolean>;
+  /** The genesis with its founding data, for a replay from the first slot. Throws `ConfigurationError` without that data. */
+  founded?(genesis: Genesis): Genesis;
   /** Whether the code that a change brings into force is missing. */
   lacks?(change: Change): boolean;
   /** Why the open epoch may have run other code than at the replicas, with advice; null if it has not. */
@@ -248,7 +250,7 @@ export function openEpoch(
   genesis: Genesis,
   after: SequenceNumber,
 ): { options: Omit<ReplayOptions, "isPartitioned">; epoch: ReplayedEpoch } {
-  const service = services.open(genesis);
+  const service = services.open((after === 0 && services.founded?.(genesis)) || genesis);
   const { state } = services.current ?? service;
   return {
     options: {

@@ -16,11 +16,12 @@ import {
 } from "@destiny/runtime/upgrades/approval/prepared-versions";
 import { runningMillis } from "@destiny/system/time/running-time";
 import { fetchAgreed, fetchVersion, type VersionReader } from "../changes/fetch-version.ts";
+import { fetchFounding } from "./founding-file.ts";
 
 /** How often a follower asks again for files that no replica has given. */
 const RETRY_MILLIS = 300_000;
 
-/** Keeps the version files in a follower's folder complete. */
+/** Keeps the version files and the founding data in a follower's folder complete. */
 export class FollowedVersions {
   readonly #reader: VersionReader;
   readonly #dir: string;
@@ -44,6 +45,7 @@ export class FollowedVersions {
       const isKept = this.#has(name) || (await this.#fetch(name, epoch, signal));
       if (!isKept && (epoch.epoch ?? 0) >= known) this.#onMissing?.(epoch);
     }
+    if (epochs[0] !== undefined) await fetchFounding(this.#reader, epochs[0], this.#dir, signal);
     this.#knownEpochs = epochs.length;
     this.#retryAt = runningMillis() + RETRY_MILLIS;
   }

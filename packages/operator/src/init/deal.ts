@@ -18,6 +18,7 @@ import type { ReplicaAddresses } from "@destiny/node/configuration/addresses";
 import type { ReplicaSecrets } from "@destiny/node/configuration/key-files";
 import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
+import { foundingTermsOf } from "@destiny/node/genesis/founding-data";
 import { GENESIS_FORMAT, type Genesis } from "@destiny/node/genesis/genesis";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
 
@@ -112,7 +113,7 @@ export async function dealCluster(plan: DealPlan, backend: BlsBackend): Promise<
     ...(plan.service !== undefined && {
       service: { name: plan.service.name, version: plan.service.version },
     }),
-    ...(plan.founding !== undefined && { founding: plan.founding }),
+    ...foundingTermsOf(plan.founding, plan.parameters),
     replicas: dealt.map(({ entry }) => entry),
     schemes: { commits: commits.keys, replies: replies.keys, ...(fast !== null && { fast: fast.keys }) },
     admission:

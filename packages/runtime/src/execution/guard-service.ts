@@ -14,7 +14,7 @@ import { framesOf } from "../determinism/output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../determinism/output/function-observer.ts";
 import { surviveLateErrors } from "../determinism/output/late-errors.ts";
 import { inScope } from "../program/command-scope.ts";
-import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
+import { type EpochTerms, lacksFounding, parametersOf } from "../program/epoch-terms.ts";
 import { shareBuiltIns, useCommonSettings } from "./guard-process.ts";
 
 /** How a service is guarded. */
@@ -106,7 +106,9 @@ export function guardForGenesis(
   log: HostLog,
   options?: GuardOptions,
 ): Service {
-  const origin = { founding: genesis.founding, continues: genesis.start !== undefined };
+  // Whoever lacks the founding data gets the state from others, as a machine that joins does.
+  const continues = genesis.start !== undefined || lacksFounding(genesis);
+  const origin = { founding: genesis.founding, continues };
   return guardService(service, { ...parametersOf(genesis), ...origin }, log, options);
 }
 

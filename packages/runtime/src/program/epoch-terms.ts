@@ -35,8 +35,18 @@ export interface EpochTerms {
   readonly service?: ServiceId | undefined;
   /** The digest of the program that the administrators approved with this version of the service, in hex. */
   readonly programDigest?: string | undefined;
-  /** The value that the service's function `initial` gets. Absent if none was given. */
+  /**
+   * The value that the service's function `initial` gets. Absent if none was given. With {@link foundingDigest},
+   * only the founders' copies of the genesis have the value.
+   */
   readonly founding?: Json | undefined;
+  /** The SHA-256 of that value's canonical JSON, in hex, which stands for the value in all that is public. */
+  readonly foundingDigest?: string | undefined;
+}
+
+/** Whether the cluster has founding data that these terms only name. */
+export function lacksFounding({ founding, foundingDigest }: EpochTerms): boolean {
+  return foundingDigest !== undefined && founding === undefined;
 }
 
 /**

@@ -1,6 +1,7 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { join } from "node:path";
 import { type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
+import type { Json } from "@destiny/core/service/values/canonical-json";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import type { PeakRecord } from "@destiny/runtime/determinism/output/work-peaks";
@@ -15,6 +16,9 @@ export const UNFIT_NAME = "unfit";
 /** The name under which a replica serves its {@link WorkReport}, as JSON. */
 export const WORK_NAME = "work";
 
+/** The name under which a replica serves the founding data as JSON, if it has that data. */
+export const FOUNDING_NAME = "founding";
+
 /** The costliest calls of the running version. */
 export interface WorkReport extends Partial<PeakRecord> {
   /** The limit of work of each version that the replica has. Null for a version without a limit. */
@@ -25,6 +29,7 @@ export interface WorkReport extends Partial<PeakRecord> {
 export interface ServedReports {
   readonly unfit: () => readonly string[];
   readonly work: () => WorkReport;
+  readonly founding?: Json | undefined;
 }
 
 /** Asks for the piece of a kept version file that begins at `offset`. */
@@ -51,6 +56,7 @@ export function versionSource(
       const pieceOf = (text = ""): Uint8Array => Buffer.from(text).subarray(offset, offset + PIECE_BYTES);
       if (name === UNFIT_NAME) return pieceOf(reports?.unfit().join("\n"));
       if (name === WORK_NAME) return pieceOf(JSON.stringify(reports?.work()));
+      if (name === FOUNDING_NAME) return pieceOf(JSON.stringify(reports?.founding));
       return readPiece(join(directory, keptFile(name)), offset);
     },
   };

@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { sealingKeysOf } from "@destiny/client/cluster-description";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { namesIn, quoteName } from "@destiny/node/genesis/client-names";
+import { foundingDigestOf } from "@destiny/node/genesis/founding-data";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import type { KeyKind, PastKey } from "@destiny/node/genesis/key-list";
 import { forceTestOf, keysIn, keysOver, nameKey } from "@destiny/node/genesis/key-list";
@@ -197,7 +198,7 @@ function describeSettingChanges(current: Genesis, next: Genesis): string[] {
  * see.
  */
 function settingsOf(genesis: Genesis): Record<string, unknown> {
-  const { name, protocol, service, founding, schemes } = genesis;
+  const { name, protocol, service, schemes } = genesis;
   const { featureLevel, versionLevel, serviceLevel, ...others } = parametersOf(genesis);
   const { realmLevel, repeatsInitial, sharedGlobals, limitsLevel, ...parameters } = others;
   const kinds = Object.entries(schemes).map(([purpose, scheme]) => [
@@ -219,7 +220,7 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     "unused parameter serviceLevel": serviceLevel,
     "unused parameter realmLevel": realmLevel,
     "unused parameter repeatsInitial": repeatsInitial,
-    "founding data": founding,
+    "founding data": foundingDigestOf(genesis),
   };
 }
 

@@ -34,12 +34,14 @@ export type EditAnswer = { readonly digest: string } & (
 export class EditedPrograms {
   readonly #path: string;
   readonly #served: () => Promise<Program>;
+  readonly #founding: EpochTerms["founding"];
   readonly #programs = new Map<string | undefined, EditedCode>();
   readonly #failures = new Map<string | undefined, string>();
   readonly #environment = { ...process.env };
 
-  /** `path` is the file of edits. `served` resolves when a program next calls `serve`. */
-  constructor(path: string, served: () => Promise<Program>) {
+  /** `path` is the file of edits. `served` resolves when a program next calls `serve`. Later epochs lack `founding`. */
+  constructor(path: string, served: () => Promise<Program>, founding: EpochTerms["founding"]) {
+    this.#founding = founding;
     this.#path = path;
     this.#served = served;
   }
@@ -89,7 +91,8 @@ export class EditedPrograms {
     const running = unused(this.programOf(epoch), epoch);
     const edited = unused(this.programOf(next), epoch);
     useEnvironment(environment);
-    return new ServiceEdit(running.version, edited.version, epoch, edited.converters);
+    const founded = { ...epoch, founding: this.#founding };
+    return new ServiceEdit(running.version, edited.version, founded, edited.converters);
   }
 
   /** Loads and checks an edit. Never rejects. */
