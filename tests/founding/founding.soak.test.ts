@@ -10,6 +10,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { digestOfProgram } from "@destiny/runtime/loading/program-digest";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
@@ -26,8 +27,6 @@ const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "destiny-founding-"));
 const at = (name: string): string => join(folder, name);
 const cluster = (...more: string[]): string[] => [
-  "--replicas",
-  "3",
   "--dir",
   at("cluster"),
   "--program",
@@ -108,8 +107,45 @@ test("only the owner spends, only whole positive amounts, and only listed client
   expect((await destiny("up", ...cluster("--with", at("other.json")))).stderr).toContain(
     "was made with other founding data",
   );
-  expect((await started.interrupt()).stderr).not.toContain("no checkpoint covers");
 });
+
+test("a machine joins without the founding data, which only readers of the history get", async () => {
+  const done = async (...args: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await destiny(...args);
+    expect(code, stderr).toBe(0);
+    return stdout;
+  };
+  const program = ["--program", at("ledger.ts")];
+  const dir = ["--dir", at("cluster")];
+  await done(
+    "keys",
+    "--dir",
+    at("new"),
+    "--host",
+    "127.0.0.1",
+    "--cluster",
+    at("cluster/client.json"),
+    ...program,
+  );
+  const machine = new Command(["start", "--config", at("new")]);
+  onTestFinished(async () => void (await machine.interrupt()));
+  await done("add", at("new/member.json"), ...dir);
+  expect(await done("call", "balance", "--key", at("alice.key"), ...dir)).toBe("100\n");
+
+  const gateway = JSON.parse(up?.stdout.slice(0, up.stdout.indexOf("\n}\n") + 2) ?? "").replicas[0].http;
+  const page = await pagesOfGateway(gateway)(0, new AbortController().signal);
+  const texts = [page.identity, ...page.handovers].map((bytes) => Buffer.from(bytes).toString());
+  expect(texts.map((text) => /"founding\w*"/.exec(text)?.[0])).toEqual(Array(2).fill('"foundingDigest"'));
+  for (const text of texts) expect(text).not.toContain('"founding"');
+
+  await done("follow", "--out", at("history"), "--once", ...dir);
+  await done("audit", at("history"), ...program, ...dir);
+  rmSync(at("history/founding.json"));
+  expect((await destiny("audit", at("history"), ...program, ...dir)).stderr).toContain(
+    "founding.json is missing",
+  );
+  expect((await up?.interrupt())?.stderr).not.toContain("no checkpoint covers");
+}, 400_000);
 
 test("founders assemble the same genesis of an export, and are warned of changes since that export", async () => {
   const old = await ExportBed.make();
