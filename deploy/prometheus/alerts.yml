@@ -200,7 +200,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: A follower is down, or more than a minute behind
-          description: journalctl -u destiny-follow says why. Act before the replicas drop the history that the follower lacks.
+          description: journalctl -u destiny-follow says why, for example a full disk. Act before the replicas drop the history that the follower lacks.
       - alert: DestinyMirrorBehind
         expr: up{destiny_part="mirror"} == 0 or destiny_mirror_lag_seconds > 60
         for: 10m

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
 import { startInstalled } from "../support/clusters/installed-parts.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
+import { succeeds } from "../support/clusters/operated-cluster.ts";
 import { Command } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
@@ -45,6 +46,30 @@ test("a follower that is behind goes on after a live member of three is replaced
   expect(await follower.interrupt()).toMatchObject({ stderr: expect.not.stringContaining("no longer") });
   expect((await followAndAudit(local.directory)).changes).toMatchObject([{ isExecuted: true }]);
   if (spawnSync("systemd-sysusers", ["--version"]).status === 0) await expectAlerts(cluster);
+});
+
+test("status warns of a history that nobody saves, and a late follower begins at an export of its own", {
+  timeout: 4 * HANG_MILLIS,
+}, async () => {
+  const cluster = await TestCluster.start({ replicas: 3, parameters: { retention: { audit: 2 ** 20 } } });
+  onTestFinished(() => cluster.close());
+  const dir = ["--dir", cluster.local.directory];
+  const db = await connect(cluster.local.directory, { timeoutMillis: HANG_MILLIS });
+  onTestFinished(() => db.close());
+  const isWarned = async (): Promise<boolean> =>
+    (await succeeds("status", ...dir)).includes("no follower reads");
+  expect(await isWarned()).toBe(false);
+  for (let i = 0; i < 20; i += 1) await db.put("large", "x".repeat(400_000));
+  await succeeds("export", ...dir, "--out", join(cluster.local.directory, "..", "checkpoint"));
+  await until("the warning", isWarned, HANG_MILLIS);
+
+  const out = join(cluster.local.directory, "..", "history");
+  for (const key of ["one", "two"]) {
+    await succeeds("follow", ...dir, "--out", out, "--from", "oldest", "--once");
+    await db.put(key, "");
+  }
+  expect(await succeeds("audit", out, ...dir, "--from", join(out, "start.export"))).toContain("holds");
+  await until("the end of the warning", async () => !(await isWarned()), HANG_MILLIS);
 });
 
 /** An installed follower and gateway serve, and their metrics show when the cluster loses its quorum. */

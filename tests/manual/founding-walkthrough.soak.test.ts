@@ -103,8 +103,14 @@ async function checkInstallation(page: FoundingPage): Promise<void> {
   await page.type("db0", "sed -i.agreed s/already/once/ service/bidding.ts");
   await expect(page.type("db0", again)).rejects.toThrow("the program with the digest");
   await page.type("db0", "mv service/bidding.ts.agreed service/bidding.ts");
-  expect(await system.verify(REPLICA, "destiny-export.service", "destiny-export.timer")).toBe("");
-  for (const link of [`multi-user.target.wants/${REPLICA}`, "timers.target.wants/destiny-export.timer"])
+  expect(
+    await system.verify(REPLICA, "destiny-export.service", "destiny-export.timer", "destiny-follow.service"),
+  ).toBe("");
+  for (const link of [
+    `multi-user.target.wants/${REPLICA}`,
+    "multi-user.target.wants/destiny-follow.service",
+    "timers.target.wants/destiny-export.timer",
+  ])
     expect(readlinkSync(join(system.root, "etc/systemd/system", link))).toBe(
       `/etc/systemd/system/${basename(link)}`,
     );

@@ -1,4 +1,4 @@
-import { chmodSync, readFileSync, rmSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect } from "vitest";
 import type { Hosts } from "../clusters/hosts.ts";
@@ -114,7 +114,9 @@ export class FoundingPage {
     if (line.startsWith("npm "))
       return run(folder, "env", "npm_config_prefer_offline=true", "npm_config_audit=false", "sh", "-c", line);
     if (line === "sudo systemctl start destiny-export") return system.start("destiny-export.service").end();
-    if (line === "sudo systemctl stop destiny@replica") {
+    if (line === "sudo systemctl stop destiny@replica destiny-follow") {
+      // The follower does not run here, so systemd has not made its folder.
+      mkdirSync(system.rooted("/var/lib/destiny-history"));
       const replica = this.#replicas.get(machine) as Program;
       replica.child.kill();
       return replica.end();

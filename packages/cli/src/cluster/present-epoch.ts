@@ -11,6 +11,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { machineFolders } from "@destiny/node/configuration/machine-folders";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import { clusterOf, type Genesis, type GenesisReplica } from "@destiny/node/genesis/genesis";
+import { slotsBeforeHistory } from "@destiny/node/genesis/recorded-history";
 import { VerifiedEpochs } from "@destiny/node/genesis/verified-epochs";
 import { outsidersOf } from "@destiny/node/host/epochs/guests";
 import { epochNumberOf } from "@destiny/node/live/epoch-of-status";
@@ -55,6 +56,8 @@ export interface PresentEpoch {
   readonly statuses: readonly (StatusReport | null)[];
   readonly change: PendingStatus | null;
   readonly guests: readonly GuestStatus[];
+  /** The first slot of which the cluster has recorded the history. */
+  readonly firstSlot: number;
   /**
    * The port at which each member has answered, by position. Absent unless the client ports were asked too.
    */
@@ -99,7 +102,13 @@ export async function followToPresent(
     const leaving = guestsAmong(outsidersOf(genesis, chain.all.at(-2)));
     const pending = answering.some(({ change }) => change) ? await pendingOf(genesis, chain.all) : null;
     const guests = [...(await leaving), ...(pending?.joiners ?? [])];
-    return { genesis, statuses, change: pending?.change ?? null, guests };
+    return {
+      genesis,
+      statuses,
+      change: pending?.change ?? null,
+      guests,
+      firstSlot: slotsBeforeHistory(chain.all) + 1,
+    };
   }
 }
 

@@ -1,6 +1,6 @@
-import { existsSync } from "node:fs";
-import { join } from "node:path";
-import { readClientId, readExposedClientId } from "@destiny/node/configuration/key-files";
+import { existsSync, mkdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { createClientKey, readClientId, readExposedClientId } from "@destiny/node/configuration/key-files";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
 import { namedKeysOf } from "@destiny/node/genesis/admission";
@@ -8,7 +8,8 @@ import type { Genesis } from "@destiny/node/genesis/genesis";
 import { historyOf, trustedReadersOf } from "@destiny/node/genesis/history-readers";
 import { readText } from "@destiny/system/files/read-text";
 import { UsageError } from "../output/failure.ts";
-import { PLACES } from "./system.ts";
+import { giveTo, PLACES, USERS } from "./system.ts";
+import { writeBelow } from "./units.ts";
 
 /** The text of a key that is yet to be installed for the backup. Throws {@link UsageError}. */
 export function readAuditorKey(
@@ -34,15 +35,23 @@ export function readAuditorKey(
   return readText(path, "name the key of an auditor");
 }
 
+/** Installs the key of backup, follower and mirror. Without one, an installed key stays, or a new one is drawn. */
+export function installAuditorKey(root: string, key: string | undefined): void {
+  const path = join(root, PLACES.backupKey);
+  mkdirSync(dirname(path), { recursive: true });
+  if (key !== undefined) writeBelow(root, PLACES.backupKey, key, 0o600);
+  else if (!existsSync(path)) createClientKey(path);
+  giveTo(USERS.backup, root, PLACES.backupKey);
+}
+
 /** Warns if the installed key cannot export, because it is not yet or no longer an auditor's. */
 export function backupWarnings(root: string, epoch: Genesis): string[] {
   const path = join(root, PLACES.backupKey);
-  if (!existsSync(path)) return [];
   const id = readExposedClientId(path);
   if (trustedReadersOf(epoch).includes(id)) return [];
   return [
-    `The backups fail until the administrators make ${id} an auditor. ` +
-      "The admission of a new organisation does that, and any other change needs --add-auditor. " +
+    `The backups and the follower fail until the administrators make ${id} an auditor: with destiny history --add-auditor, ` +
+      "or with that option in the change that admits this machine. The admission of a new organisation needs no option. " +
       "If they have removed that key, install a new one with --auditor-key.",
   ];
 }

@@ -4,30 +4,19 @@ import { setTimeout } from "node:timers/promises";
 import { readClusterFile } from "@destiny/client/cluster-file";
 import { readClientId } from "@destiny/node/configuration/key-files";
 import { readSealingFile } from "@destiny/node/configuration/sealing-file";
-import { toJsonText } from "@destiny/node/files/secret-file";
-import type { HostPort } from "@destiny/node/genesis/genesis";
-import { formatAddress } from "@destiny/signer/connection/address";
 import { readText } from "@destiny/system/files/read-text";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { createDurably } from "@destiny/system/files/writing";
 import { Failure, UsageError } from "../output/failure.ts";
 import { readAuditorKey } from "./backup-key.ts";
 import { checkProject, PACKAGES, stageCode, switchCode } from "./code.ts";
+import { configurePart, type PartSettings } from "./configure-part.ts";
 import type { InstallPlan } from "./install-replica.ts";
 import { ownPackagesIn } from "./own-packages.ts";
 import { type Part, type PartOptions, readPart } from "./parts.ts";
 import { draftOf, giveTo, PLACES, runTool, USERS } from "./system.ts";
 import { epochsOfInstalled } from "./trusted-epochs.ts";
-import { writeSettings } from "./unit-settings.ts";
-import {
-  createUsers,
-  restartParts,
-  type Systemctl,
-  UNITS,
-  writeAlerts,
-  writeBelow,
-  writeUnit,
-} from "./units.ts";
+import { createUsers, restartParts, type Systemctl, UNITS, writeBelow, writeUnit } from "./units.ts";
 
 /** A wrong setting ends a program within this time, unless its machine is very slow. */
 const WATCH_MILLIS = 8_000;
@@ -36,11 +25,9 @@ const POLL_MILLIS = 250;
 /** What to install beside a cluster. */
 export interface PartPlan
   extends PartOptions,
+    PartSettings,
     Pick<InstallPlan, "project" | "root" | "systemctl" | "auditorKey"> {
   readonly connect?: string | undefined;
-  readonly metrics?: HostPort | undefined;
-  /** Further options of the part's command. If there are none, the installed ones stay. */
-  readonly flags?: readonly string[];
 }
 
 /** The result of an installation. Paths are without the root. */
@@ -70,7 +57,7 @@ export async function installPart(plan: PartPlan): Promise<InstalledPart> {
   if (key !== undefined) writeBelow(root, PLACES.backupKey, key, 0o600);
   if (plan.part === "gateway") writeGatewayFiles(plan, part, description);
   else giveKeysToReader(root, part);
-  const settings = configure(plan, part);
+  const settings = configurePart(plan, part);
   const { unit, folder, alert } = part;
   writeUnit(root, unit, unit.replace(/@[^.]*/, "@"));
   runTool("systemctl", `--root=${root}`, "enable", unit);
@@ -174,25 +161,6 @@ function writeGatewayFiles(
     renameDurably(draft, join(target, name));
   }
   giveTo(USERS.gateway, root, folder);
-}
-
-/** Writes the unit's variables, and Prometheus's target and rules. Returns the place of the variables. */
-function configure({ root, part: kind, metrics, flags = [] }: PartPlan, part: Part): string {
-  const place = join(PLACES.settings, `${part.name}.env`);
-  const target = join(PLACES.monitoring, `${part.name}.json`);
-  const setsMetrics = metrics !== undefined || ![place, target].every((each) => existsSync(join(root, each)));
-  const address = formatAddress(metrics ?? { host: "127.0.0.1", port: part.metricsPort });
-  const option = kind === "gateway" ? `--listen-metrics-urls http://${address}` : `--metrics ${address}`;
-  const given = {
-    ...part.settings,
-    METRICS: setsMetrics ? option : undefined,
-    FLAGS: flags.join(" ") || undefined,
-  };
-  writeSettings(root, place, given, part.defaults ?? {});
-  const labels = Object.fromEntries([["destiny_part", kind]]);
-  if (setsMetrics) writeBelow(root, target, toJsonText([{ targets: [address], labels }]));
-  writeAlerts(root);
-  return place;
 }
 
 async function restart(unit: string, systemctl: Systemctl): Promise<void> {

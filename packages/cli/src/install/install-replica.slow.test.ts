@@ -3,7 +3,7 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, statSync, symli
 import { join } from "node:path";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { readSignInSettings } from "@destiny/gateway/sign-in/settings";
-import { createClientKey } from "@destiny/node/configuration/key-files";
+import { createClientKey, readExposedClientId } from "@destiny/node/configuration/key-files";
 import { addKeyToFile } from "@destiny/node/configuration/sealing-file";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { DirectoryLock } from "@destiny/node/store/file/directory-lock";
@@ -127,9 +127,22 @@ describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with 
     const withKey = (path: string) => installReplica({ ...plan, auditorKey: join(project, path) });
     await expect(withKey("keys/client.key")).rejects.toThrow("no auditor's key");
     const warnings = [expect.stringContaining(createClientKey(join(plan.config, "auditor.key")))];
-    expect(await installReplica(plan)).toMatchObject({ warnings, units: { length: 2 } });
+    expect(await installReplica(plan)).toMatchObject({ warnings, units: { length: 3 } });
     expect(await installReplica(plan)).toMatchObject({ warnings });
     expect(await withKey("replica/auditor.key")).toMatchObject({ warnings: [] });
+  });
+
+  test("a replica without an auditor's key gets one for its backup and its follower", async () => {
+    const plan = await newPlan();
+    rmSync(join(plan.config, "auditor.key"));
+    const { units, warnings } = await installReplica(plan);
+    const read = (...path: string[]): string => readFileSync(join(plan.root, ...path), "utf8");
+    expect(warnings.at(-1)).toContain(readExposedClientId(join(plan.root, PLACES.backupKey)));
+    expect(units).toContain("destiny-follow.service");
+    for (const unit of ["destiny-export.service", "destiny-follow.service"])
+      expect(read(PLACES.units, unit)).toContain(`--key ${PLACES.backupKey}`);
+    expect(read(PLACES.monitoring, "follower.json")).toContain("7105");
+    expect((await installReplica({ ...plan, follower: false })).warnings).toEqual(warnings);
   });
 
   test("a mirror beside a replica keeps its settings, and leaves the replica running", async () => {
@@ -227,7 +240,7 @@ describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with 
     expect(await installReplica({ ...plan, systemctl })).toMatchObject({
       isNew: false,
       state: "running",
-      units: ["destiny@replica.service", "destiny-export.timer"],
+      units: ["destiny@replica.service", "destiny-export.timer", "destiny-follow.service"],
     });
     expect(calls).toEqual([
       "daemon-reload first",

@@ -1,4 +1,4 @@
-import { existsSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
@@ -11,14 +11,18 @@ import { refuseOlderData } from "@destiny/node/genesis/older-data";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { acceptGenesis } from "@destiny/operator/founding/accept";
 import { reviewGenesis } from "@destiny/operator/founding/review";
+import { readBeginning } from "@destiny/operator/history/beginning";
+import { FindingError } from "@destiny/operator/history/finding";
 import { checkPinnedProgram } from "@destiny/operator/init/pinned-program";
 import { describeLaterProgram } from "@destiny/operator/local/describe-program";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
 import { allWarnings } from "../founding/describe-genesis.ts";
 import { UsageError } from "../output/failure.ts";
-import { backupWarnings, readAuditorKey } from "./backup-key.ts";
+import { backupWarnings, installAuditorKey, readAuditorKey } from "./backup-key.ts";
 import { chooseCode } from "./choose-code.ts";
 import { checkOutsideCode, checkProject, stageCode, switchCode } from "./code.ts";
+import { configurePart } from "./configure-part.ts";
+import { FOLLOWER } from "./parts.ts";
 import { findReplica, moveReplica } from "./replica-folder.ts";
 import { draftOf, giveTo, PLACES, runTool, USERS } from "./system.ts";
 import { epochsOfInstalled, epochsOfNew, keepEpochs } from "./trusted-epochs.ts";
@@ -48,6 +52,8 @@ export interface InstallPlan {
   readonly cards?: readonly string[] | undefined;
   readonly program?: string | undefined;
   readonly auditorKey?: string | undefined;
+  /** False for an installation without a follower. */
+  readonly follower?: boolean | undefined;
 }
 
 /** The result of an installation. */
@@ -62,11 +68,11 @@ export interface Installed {
 }
 
 /**
- * Installs a replica and its backup, or updates them. All checks come before the first change, and another
+ * Installs a replica with its backup and its follower, or updates them. All checks come before the first change, and another
  * call completes an interrupted one.
  */
 export async function installReplica(plan: InstallPlan): Promise<Installed> {
-  const { project, root, program, systemctl } = plan;
+  const { project, root, program, systemctl, follower = true } = plan;
   const code = join(root, PLACES.code);
   const target = join(root, PLACES.replica);
   checkProject(project, code);
@@ -82,14 +88,13 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   await checkProgram(current, program, isAccepted);
   const chosen = await chooseCode(plan, current);
   const key = readAuditorKey(plan, folder, current);
+  if (follower) checkHistoryFolder(join(root, PLACES.history), current);
 
   if (!isAccepted) await acceptGenesis({ genesis: current, directory: folder });
   createUsers(root);
   stageCode(project, chosen, code);
   if (root === "/") runTool("sync", "-f", draftOf(code));
-  if (key !== undefined) writeBelow(root, PLACES.backupKey, key, 0o600);
-  const hasBackup = existsSync(join(root, PLACES.backupKey));
-  if (hasBackup) giveTo(USERS.backup, root, PLACES.backupKey);
+  installAuditorKey(root, key);
   for (const warning of backupWarnings(root, current)) {
     warnings.push(warning);
     plan.warn?.(warning);
@@ -97,7 +102,8 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   if (isNew && plan.auditorKey === undefined) rmSync(join(folder, FILES.auditorKey), { force: true });
   keepEpochs(root, trusted, isNew);
   writeBelow(root, PLACES.description, toJsonText(clusterDescriptionToJson(describeEpochs(epochs.all))));
-  const units = writeUnits(root, chosen.program, hasBackup);
+  const units = writeUnits(root, chosen.program, follower);
+  if (follower) configurePart({ root, part: "follower" }, FOLLOWER);
   writeAlerts(root);
   systemctl?.("daemon-reload");
   systemctl?.("stop", UNITS.replica);
@@ -108,6 +114,16 @@ export async function installReplica(plan: InstallPlan): Promise<Installed> {
   const installed = { identity: toHex(clusterOf(current)), isNew, units, warnings };
   if (systemctl === undefined) return { ...installed, state: "stopped" };
   return { ...installed, state: (await startUnits(root, units, systemctl)) ? "running" : "starting" };
+}
+
+/** After a restore, the follower could not continue the former cluster's history. */
+function checkHistoryFolder(folder: string, epoch: Genesis): void {
+  try {
+    readBeginning(folder, clusterOf(epoch));
+  } catch (error) {
+    if (error instanceof FindingError && error.finding.kind === "cluster")
+      throw new UsageError(`${folder} has the history of another cluster: move that folder aside`);
+  }
 }
 
 /** Compares the named genesis with the cards, and gives the warnings of `destiny accept`. */

@@ -13,6 +13,7 @@ import { readText } from "@destiny/system/files/read-text";
 import { UsageError } from "../output/failure.ts";
 import { PLACES } from "./system.ts";
 import type { Settings } from "./unit-settings.ts";
+import { UNITS } from "./units.ts";
 
 /** The options of `destiny install` that describe a part. */
 export interface PartOptions {
@@ -41,10 +42,11 @@ export interface Part {
   readonly sealingKeys?: string;
 }
 
-const FOLLOWER: Part = {
+/** The follower, which the installation of a replica also sets up. */
+export const FOLLOWER: Part = {
   name: "follower",
-  unit: "destiny-follow.service",
-  folder: "/var/lib/destiny-history",
+  unit: UNITS.follower,
+  folder: PLACES.history,
   alert: "DestinyFollowerBehind",
   metricsPort: 7105,
 };

@@ -8,6 +8,7 @@ export const PLACES = {
   code: "/opt/destiny",
   replica: "/var/lib/destiny/replica",
   backups: "/var/lib/destiny-exports",
+  history: "/var/lib/destiny-history",
   backupKey: "/etc/destiny/auditor.key",
   sealingKey: "/etc/destiny/sealing.key",
   description: "/etc/destiny/client.json",

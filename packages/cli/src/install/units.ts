@@ -7,7 +7,11 @@ import { Failure } from "../output/failure.ts";
 import { PLACES, runTool, USERS } from "./system.ts";
 
 /** The units that an installation enables. */
-export const UNITS = { replica: "destiny@replica.service", backup: "destiny-export.timer" } as const;
+export const UNITS = {
+  replica: "destiny@replica.service",
+  backup: "destiny-export.timer",
+  follower: "destiny-follow.service",
+} as const;
 
 const SHIPPED = new URL("../../../../deploy/", import.meta.url);
 const HEADER = "# destiny install replaces this file. Make your changes with systemctl edit.\n";
@@ -69,17 +73,14 @@ export function restartParts(systemctl: Systemctl | undefined): void {
  * Writes and enables the units, and returns the enabled ones. The unit names the program, because the service
  * could change the path that its own folder records.
  */
-export function writeUnits(root: string, program: string | undefined, hasBackup: boolean): string[] {
+export function writeUnits(root: string, program: string | undefined, hasFollower: boolean): string[] {
   const option = program === undefined ? "" : ` --program ${unitWord(join(PLACES.code, program))}`;
   writeUnit(root, UNITS.replica, "destiny@.service", (text) =>
     text.replace(/^ExecStart=.*/m, (line) => line + option),
   );
-  if (hasBackup) {
-    const backup = "destiny-export.service";
-    writeUnit(root, backup, backup, (text) => text.replace("/etc/destiny/admin.key", PLACES.backupKey));
-    writeUnit(root, UNITS.backup, UNITS.backup);
-  }
-  const units = hasBackup ? [UNITS.replica, UNITS.backup] : [UNITS.replica];
+  const others = hasFollower ? [UNITS.backup, UNITS.follower] : [UNITS.backup];
+  for (const unit of ["destiny-export.service", ...others]) writeUnit(root, unit, unit);
+  const units = [UNITS.replica, ...others];
   runTool("systemctl", `--root=${root}`, "enable", ...units);
   return units;
 }

@@ -28,6 +28,7 @@ export interface TermsOptions extends FoundingOptions {
   readonly cluster?: string;
   readonly restoredAt?: number;
   readonly keepKeys?: true;
+  readonly dropKeys?: true;
   readonly pinProgram?: boolean;
 }
 
@@ -60,6 +61,14 @@ export function keepKeysOption(): Option {
   );
 }
 
+/** `--drop-keys`: the opposite decision. */
+export function dropKeysOption(): Option {
+  return new Option(
+    "--drop-keys",
+    "with --from: take no client, auditor or issuer from the export, but only those that options or cards name",
+  ).conflicts("keepKeys");
+}
+
 /** `--keep-events`: the length of the event log. */
 export function keepEventsOption(): Option {
   return new Option("--keep-events <count>", "how many of the newest events are kept")
@@ -80,9 +89,10 @@ export function checkOrigin({
   cluster,
   restoredAt,
   keepKeys,
-}: Pick<TermsOptions, "from" | "cluster" | "restoredAt" | "keepKeys">): void {
-  if (from === undefined && keepKeys)
-    throw new UsageError("--keep-keys is about the keys of an export: give the export with --from FILE");
+  dropKeys,
+}: Pick<TermsOptions, "from" | "cluster" | "restoredAt" | "keepKeys" | "dropKeys">): void {
+  if (from === undefined && (keepKeys || dropKeys))
+    throw new UsageError("--keep-keys and --drop-keys are about an export: give the export with --from FILE");
   if (from === undefined && restoredAt !== undefined)
     throw new UsageError("--restored-at is the time of a restore: give the export with --from FILE");
   if (from === undefined && cluster !== undefined)
@@ -96,7 +106,7 @@ export function checkOrigin({
 export async function termsOf(
   options: TermsOptions,
   command: Command,
-): Promise<ClusterTerms & Pick<RestoreDecisions, "keepKeys">> {
+): Promise<ClusterTerms & Pick<RestoreDecisions, "keepKeys" | "dropKeys">> {
   const { name, program, pinProgram, from } = options;
   checkOrigin(options);
   const quota = quotaOf({ quotaBytes: options.quota, shareBytes: options.share });
@@ -123,6 +133,7 @@ export async function termsOf(
     access,
     parameters: isTyped("slow") ? parameters : { replies: options.replies, ...quota },
     keepKeys: options.keepKeys,
+    dropKeys: options.dropKeys,
     name: isTyped("name") ? name : undefined,
     ...clientsPlan(options),
     issuers: readIssuers(options.issuer),

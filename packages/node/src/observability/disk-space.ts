@@ -40,6 +40,8 @@ export interface DiskSpace {
   readonly freeInodes?: number;
   /** What each kind of file takes. */
   readonly files?: FileUsage;
+  /** The oldest slot of the history on this disk, and whether a follower has come that far. */
+  readonly history?: { readonly firstSlot: number; readonly isFollowed: boolean } | undefined;
 }
 
 /** What a store has yet to write, can write without growing, and can delete. */

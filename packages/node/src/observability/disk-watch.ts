@@ -92,7 +92,7 @@ export class DiskWatch {
     const before = this.#space;
     const space = { totalBytes: disk.totalBytes, freeBytes: disk.freeBytes, ...leastRoomOf(disk, demand) };
     this.attachmentRoom = attachmentRoomOf(disk, demand);
-    this.#space = { ...space, files };
+    this.#space = { ...space, files, history: store.auditLog?.reach };
     if (!this.#hasWarnedOfLogs && isShort) {
       this.#hasWarnedOfLogs = true;
       const advice = "enlarge the disk if followers or absent replicas need longer logs";

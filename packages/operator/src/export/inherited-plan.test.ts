@@ -69,7 +69,7 @@ test.each([
   ["a handover that cannot be used", { unused: { path: "epochs/1", why: "it is damaged" } }],
 ])("after %s, the operator decides about the keys", async (_, later) => {
   const from = knowing(later);
-  await expect(terms(from)).rejects.toThrow(/--clients FILE.*--keep-keys/);
+  await expect(terms(from)).rejects.toThrow(/--keep-keys.*--drop-keys/);
   await expect(terms(from, { admission: "anyone" })).rejects.toThrow("--keep-keys");
   expect(await terms(from, { keepKeys: true })).toMatchObject({
     admission: expect.arrayContaining([STOLEN]),
@@ -79,6 +79,16 @@ test.each([
     name === "removedClients" ? undefined : value,
   );
   expect([CLIENT, STOLEN, AUDITOR, ISSUER].filter((key) => listed.includes(key))).toEqual([CLIENT]);
+});
+
+test("dropped keys leave a cluster that admits nobody else, also if the export admitted anyone", async () => {
+  const open = exportOf({
+    ...old,
+    access: undefined,
+    admission: { type: "anyone", issuers: { acme: ISSUER } },
+  });
+  const { admission, issuers, history } = await terms(open, { dropKeys: true });
+  expect([admission, issuers, history?.auditors]).toEqual([[], {}, []]);
 });
 
 test("a client.json from before the export says nothing about later removals", async () => {

@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
+import { withNames } from "@destiny/node/genesis/client-names";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { keysIn, keysOver } from "@destiny/node/genesis/key-list";
 import { withoutKeys } from "../changes/without-keys.ts";
@@ -14,11 +15,13 @@ import { type LaterEpochs, withLaterChanges } from "./later-changes.ts";
 export interface RestoreDecisions extends InheritedPlan {
   /** Whether the export's keys and access rules stay, although they may have ended later. */
   readonly keepKeys?: boolean | undefined;
+  /** Whether the export's clients, auditors and issuers are left out, unless other choices name them. */
+  readonly dropKeys?: boolean | undefined;
 }
 
 /**
  * The description that the new cluster inherits: the export's, without the keys that are known to be removed
- * later. If removals may be unknown, a list of clients takes the place of all clients, auditors and issuers. Throws
+ * later. If removals may be unknown, a list of clients has the effect of `dropKeys`. Throws
  * {@link ConfigurationError} for a decision that is missing.
  */
 export function decidedEpoch(old: Genesis, later: LaterEpochs, chosen: RestoreDecisions): Genesis {
@@ -27,19 +30,27 @@ export function decidedEpoch(old: Genesis, later: LaterEpochs, chosen: RestoreDe
   checkAccess(old, later, chosen);
   const known = withLaterChanges(old, later.epochs);
   const doubt = doubtAboutKeys(old, later);
-  if (doubt === undefined || chosen.keepKeys) return known;
-  if (!Array.isArray(chosen.admission))
+  const { admission, keepKeys, dropKeys } = chosen;
+  if (!dropKeys && (doubt === undefined || keepKeys)) return known;
+  if (!dropKeys && !Array.isArray(admission))
     throw new ConfigurationError(
-      `keys may have been removed after the export: ${doubt}. ` +
-        "To take those removals, put a copy of an old replica's folder epochs beside the newest client.json. " +
-        "To take no client, auditor or issuer from the export, name the clients with --clients FILE. " +
-        "To admit all keys of the export again, give --keep-keys",
+      `${describeDoubt(doubt)}. To take no client, auditor or issuer from the export, give --drop-keys, or the clients with --clients FILE`,
     );
-  const named = new Set(chosen.admission);
-  const doubtful = keysIn(known).filter(({ kind, key }) =>
+  const named = new Set(Array.isArray(admission) ? admission : []);
+  const dropped = keysIn(known).filter(({ kind, key }) =>
     kind === "client" ? !named.has(key) : kind === "auditor" || kind === "issuer",
   );
-  return withoutKeys(known, doubtful);
+  const rest = withoutKeys(known, dropped);
+  return { ...rest, admission: withNames({ type: "list", clients: [] }, rest.admission.names) };
+}
+
+/** The refusal for a doubt of {@link doubtAboutKeys}, with the two choices that keep keys. */
+export function describeDoubt(doubt: string | undefined): string {
+  return (
+    `keys may have been removed after the export: ${doubt}. ` +
+    "To take those removals, put a copy of an old replica's folder epochs beside the newest client.json. " +
+    "To admit all keys of the export again, give --keep-keys"
+  );
 }
 
 /** Why removals of keys after the export may be unknown, as a clause; undefined if all are known. */

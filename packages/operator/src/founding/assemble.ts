@@ -17,6 +17,7 @@ import { fitsList, withSeats } from "../changes/seats.ts";
 import type { InheritedPlan } from "../export/inherited-plan.ts";
 import type { RestoredExport } from "../export/restore.ts";
 import { openExport, termsAfter } from "../export/restore.ts";
+import type { RestoreDecisions } from "../export/restore-decisions.ts";
 import { resolveAccessRules } from "../init/access-file.ts";
 import { type ClusterTerms, plannedParameters, writePublicFiles } from "../init/init-cluster.ts";
 import { checkEmpty, writeNewFolder } from "../init/new-folder.ts";
@@ -31,7 +32,7 @@ import { checkFoundersSigners } from "./trusted-signers.ts";
  * The specification of a cluster that is founded from cards. If it lists the admitted clients, the gateways'
  * keys are added to the list, but no default client is made.
  */
-export interface AssemblyPlan extends ClusterTerms {
+export interface AssemblyPlan extends ClusterTerms, Pick<RestoreDecisions, "keepKeys" | "dropKeys"> {
   /** The paths of the founding cards. Replica i has the card at index i. */
   readonly cards: readonly string[];
   /** The folder to create. An existing folder must be empty. */
@@ -46,8 +47,6 @@ export interface AssemblyPlan extends ClusterTerms {
    * `restoreCluster`.
    */
   readonly from?: ExportChoice | undefined;
-  /** Whether the export's keys stay, although they may have been removed later. */
-  readonly keepKeys?: boolean | undefined;
 }
 
 /** A cluster whose public files were written. */

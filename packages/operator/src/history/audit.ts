@@ -8,6 +8,7 @@ import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { OlderDataError } from "@destiny/node/genesis/older-data";
+import { slotsBeforeHistory } from "@destiny/node/genesis/recorded-history";
 import type { GenesisRecord } from "@destiny/node/host/history/records";
 import { keptFile, keptNamesOf } from "@destiny/runtime/upgrades/approval/kept-versions";
 import { CarriedCode } from "../export/carried-code.ts";
@@ -25,7 +26,7 @@ import { changesOf, versionsIn } from "./audited-changes.ts";
 import { readBeginning } from "./beginning.ts";
 import { EpochKeys } from "./epoch-keys.ts";
 import { type AuditedServices, EpochReplay, type EpochReplayOptions } from "./epoch-replay.ts";
-import { loadExportedStart, slotsBeforeHistory } from "./exported-start.ts";
+import { loadExportedStart } from "./exported-start.ts";
 import { type Finding, FindingError } from "./finding.ts";
 import { HistoryEpochs } from "./history-epochs.ts";
 import { isBridged, isForBridge, refuseOlderState } from "./needs-bridge.ts";
@@ -216,7 +217,7 @@ function saveState({ state: path, epochs }: Audit, replay: EpochReplay, nodes: R
 }
 
 function checkBeginsEmpty(epochs: HistoryEpochs): void {
-  const slot = slotsBeforeHistory(epochs);
+  const slot = slotsBeforeHistory(epochs.all);
   if (slot === 0) return;
   const why =
     epochs.at(0).start === undefined ? "began to record it" : "was made from an export of a cluster";

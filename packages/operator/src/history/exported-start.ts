@@ -1,17 +1,8 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
-import { hasHistory } from "@destiny/node/host/setup/open-history";
+import { hasHistory } from "@destiny/node/genesis/recorded-history";
 import { readExportFile } from "../export/export-file.ts";
 import type { EpochReplayOptions } from "./epoch-replay.ts";
-import type { HistoryEpochs } from "./history-epochs.ts";
-
-/**
- * The last slot before the history that a cluster's replicas record; 0 if they record from the genesis on, or
- * not at all.
- */
-export function slotsBeforeHistory(epochs: HistoryEpochs): number {
-  return epochs.all.find(hasHistory)?.start?.slot ?? 0;
-}
 
 /**
  * Verifies an export, loads its tree, and finds the place of that state in a history.

@@ -12,6 +12,7 @@ import {
 } from "@destiny/node/host/history/questions";
 import { FollowedVersions } from "./fetch-versions.ts";
 import { FollowedEpochs } from "./followed-epochs.ts";
+import { keepingFree } from "./keep-free.ts";
 import type { LagMetrics } from "./lag-metrics.ts";
 import { HistoryGoneError, PageFetcher } from "./page-fetcher.ts";
 import { PageWriter } from "./page-writer.ts";
@@ -50,6 +51,8 @@ export interface FollowOptions {
    * page comes for `deadlineMillis`.
    */
   readonly once?: { readonly deadlineMillis: number } | undefined;
+  /** The follower waits while its disk has fewer free bytes. */
+  readonly keepFree?: number | undefined;
   readonly metrics?: LagMetrics | undefined;
   /** Called at the start and after each page is durable. */
   readonly onProgress?: ((progress: FollowProgress) => void) | undefined;
@@ -81,7 +84,8 @@ export async function followHistory(options: FollowOptions): Promise<FollowProgr
     const versions = new FollowedVersions(reader, dir, options.onMissingCode);
     watchLag(new PageFetcher(reader), writer, options);
     const beforeAppend = (signal: AbortSignal): Promise<void> => versions.updatePrepared(epochs.all, signal);
-    const fetcher = withEpochs(reader, epochs, versions);
+    const plain = withEpochs(reader, epochs, versions);
+    const fetcher = options.keepFree === undefined ? plain : keepingFree(plain, dir, options.keepFree);
     const progress = await copyPages(fetcher, writer, { ...options, firstSlot, beforeAppend });
     // A history without slots has had no page after its genesis.
     if (!options.signal.aborted) await versions.update(epochs.all, options.signal);

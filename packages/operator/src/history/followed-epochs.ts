@@ -11,9 +11,9 @@ import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { saveHandover } from "@destiny/node/configuration/chain-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
+import { slotsBeforeHistory } from "@destiny/node/genesis/recorded-history";
 import { encodeSpan, lastSlotIn } from "@destiny/node/host/history/questions";
 import { readBeginning } from "./beginning.ts";
-import { slotsBeforeHistory } from "./exported-start.ts";
 import { FindingError } from "./finding.ts";
 import { HistoryEpochs } from "./history-epochs.ts";
 import type { Page } from "./page-files.ts";
@@ -100,7 +100,7 @@ export class FollowedEpochs {
 
   /** The first slot that the cluster's replicas have recorded. The folder must have the genesis. */
   firstSlot(): SequenceNumber {
-    return slotsBeforeHistory(this.known()) + 1;
+    return slotsBeforeHistory(this.known().all) + 1;
   }
 
   /** Asks each member once for later epochs, until one has some. Returns whether any member has answered. */

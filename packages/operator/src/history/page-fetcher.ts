@@ -22,8 +22,8 @@ export class HistoryGoneError extends Error {
     const what = slot <= 1 ? "the start of the history" : `slot ${slot}, so this history cannot be continued`;
     super(
       `the replicas no longer have ${what}. ${cause === null ? "" : `${cause} `}Each replica keeps limits.auditBytesMax bytes, and lacks the ` +
-        "slots that a state transfer has skipped. Continue with a copy of another follower's folder, or run destiny export and follow " +
-        "into a new folder with --from that export. Replicas whose results differ refuse in the same way: see destiny status",
+        "slots that a state transfer has skipped. Continue with a copy of another follower's folder, or follow " +
+        "into a new folder with --from oldest. Replicas whose results differ refuse in the same way: see destiny status",
     );
   }
 }

@@ -4,17 +4,21 @@ import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import type { Genesis } from "@destiny/node/genesis/genesis";
-import { keysIn } from "@destiny/node/genesis/key-list";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import type { Bridge } from "../bridge/bridge.ts";
 import { type InheritedPlan, inheritedPlan } from "../export/inherited-plan.ts";
 import { openExport, type RestoreOptions } from "../export/restore.ts";
-import { decidedEpoch, type RestoreDecisions } from "../export/restore-decisions.ts";
+import {
+  decidedEpoch,
+  describeDoubt,
+  doubtAboutKeys,
+  type RestoreDecisions,
+} from "../export/restore-decisions.ts";
 
 /** What the operator says about the restore of an export. */
 export interface BridgeRestore extends Pick<RestoreOptions, "cluster" | "clusterFolder"> {
-  readonly chosen: Pick<RestoreDecisions, "keepKeys" | "admission" | "administrators">;
-  /** The options of the bridge's `init` that name the old cluster, the list of clients and the ports. */
+  readonly chosen: Pick<RestoreDecisions, "keepKeys" | "administrators">;
+  /** The options of the bridge's `init` that name the old cluster and the ports. */
   readonly initOptions: readonly string[];
 }
 
@@ -27,6 +31,10 @@ interface Restoring extends BridgeRestore, Pick<RestoreOptions, "file" | "log" |
 export async function restoreWithBridge(bridge: Bridge, restoring: Restoring): Promise<void> {
   const { file, program, directory, chosen, initOptions, log, signal } = restoring;
   const { from } = await openExport(restoring);
+  const doubt = doubtAboutKeys(from.genesis, from.later);
+  // The bridge has no option that leaves out an auditor or an issuer.
+  if (doubt !== undefined && !chosen.keepKeys)
+    throw new ConfigurationError(`${describeDoubt(doubt)}, and remove those keys from the migrated cluster`);
   const decided = decidedEpoch(from.genesis, from.later, chosen);
   const plan = inheritedPlan(from.epochs.with(-1, decided), { ...chosen, program });
   const args = ["init", "--from", file, "--dir", directory, "--json", ...optionsFor(plan), ...initOptions];
@@ -35,7 +43,6 @@ export async function restoreWithBridge(bridge: Bridge, restoring: Restoring): P
     throw new ConfigurationError(`the bridge cannot restore ${file}: ${stderr.replace(/^destiny: /m, "")}`);
 
   const made = readGenesis(join(directory, CLUSTER_FILES.genesis));
-  checkKeys(decided, made);
   for (const line of stderr.split("\n")) if (line.startsWith("warning")) log(`  ${line}`);
   const lost = lostParameters(from.genesis, made);
   if (lost.length > 0) log(`  the bridge has set these parameters to its defaults: ${lost.join(", ")}`);
@@ -61,16 +68,6 @@ function optionsFor(plan: InheritedPlan): string[] {
     ...(pinProgram && program ? ["--pin-program"] : []),
     "--relay-only",
   ];
-}
-
-/** The bridge has no option that leaves out an auditor or an issuer. */
-function checkKeys(decided: Genesis, made: Genesis): void {
-  const known = new Set(keysIn(decided).map(({ key }) => key));
-  if (keysIn(made).every(({ kind, key }) => (kind !== "auditor" && kind !== "issuer") || known.has(key)))
-    return;
-  throw new ConfigurationError(
-    "the bridge keeps the export's auditors and issuers, which may have been removed later: add --keep-keys, and remove them from the migrated cluster before you expose it",
-  );
 }
 
 function lostParameters({ parameters: before }: Genesis, { parameters: after }: Genesis): string[] {

@@ -25,6 +25,7 @@ import {
 } from "../../options/options.ts";
 import { quotaOption, shareOption } from "../../options/quota-options.ts";
 import {
+  dropKeysOption,
   fromOption,
   keepEventsMibOption,
   keepEventsOption,
@@ -74,6 +75,7 @@ export function assembleCommand(): Command {
     .addOption(fromOption())
     .addOption(originClusterOption())
     .addOption(keepKeysOption())
+    .addOption(dropKeysOption())
     .option(
       "--restored-at <time>",
       "with --from: the time of the restore that all have agreed on, in UTC, such as 2027-03-01T14:30Z (default: now)",

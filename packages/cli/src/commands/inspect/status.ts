@@ -29,6 +29,7 @@ import { changeLinesOf, engineText, epochText, servicesText } from "../../cluste
 import { type ClientOptions, descriptionPath, withClusterOptions } from "../../cluster/find-cluster.ts";
 import { gateRemarksOf, namedGateOf } from "../../cluster/gate-facts.ts";
 import { historyText } from "../../cluster/history-text.ts";
+import { historyWarningsOf } from "../../cluster/history-warnings.ts";
 import { instanceTable } from "../../cluster/instance-table.ts";
 import { linkTable } from "../../cluster/link-table.ts";
 import { liveQueryTable } from "../../cluster/live-query-table.ts";
@@ -53,7 +54,8 @@ Examples:
 
 The first line says whether commands execute, and how many more replicas may fail. Whatever needs attention follows: a
 pending change with who is not ready and why, machines that join or leave, conversions and indexes with their failed
-entries, links and processors at their limits, and warnings about clocks, the quota and the disks.
+entries, links and processors at their limits, and warnings about clocks, the quota, the disks, and a history
+that the replicas drop while no follower saves it.
 
 The first table has a line for each replica:
   state       "serving" if all is well; "awaiting admission" if its trusted signer
@@ -209,7 +211,7 @@ function verdictOf({ statuses, answeredAt }: PresentEpoch, view: ClusterView): s
   return printable(view.remarks[0]?.text ?? "");
 }
 
-function warningsOf({ genesis, statuses }: PresentEpoch): string[] {
+function warningsOf({ genesis, statuses, firstSlot }: PresentEpoch): string[] {
   const reports = statuses.filter((each) => each !== null);
   return [
     ...realmRemarksOf(genesis, reports),
@@ -219,6 +221,7 @@ function warningsOf({ genesis, statuses }: PresentEpoch): string[] {
     ...gateRemarksOf(reports, genesis.admission.names).map(printable),
     ...timeWarningsOf(reports),
     ...quotaWarningsOf(reports),
+    ...historyWarningsOf(genesis, firstSlot, reports),
     ...attachmentWarningsOf(reports),
     ...workWarningsOf(reports).map(printable),
   ];

@@ -40,6 +40,7 @@ import {
 import { quotaOption, shareOption } from "../../options/quota-options.ts";
 import { originOption } from "../../options/replica-options.ts";
 import {
+  dropKeysOption,
   fromOption,
   keepEventsMibOption,
   keepEventsOption,
@@ -99,6 +100,7 @@ export function initCommand(): Command {
     .addOption(fromOption())
     .addOption(originClusterOption())
     .addOption(keepKeysOption())
+    .addOption(dropKeysOption())
     .addOption(programOption())
     .option(
       "--pin-program",

@@ -16,7 +16,6 @@ Examples:
   sudo destiny install --config replica-0 --program shop-1.json --auditor-key auditor.key
   sudo destiny install --program shop-2.json     installs new code, and restarts the replica
   sudo destiny install gateway --sign-in keys/sign-in.json -- --host-name a.example.org --trusted-proxy 127.0.0.1
-  sudo destiny install follower
   sudo destiny install mirror --to postgres://mirror@db/reports --password-file password
   sudo destiny install follower --connect client.json --auditor-key auditor.key     on a machine without a replica
 
@@ -36,7 +35,7 @@ type PartName = (typeof PARTS)[number];
 
 /** The options of each part, besides --root and --json. */
 const OPTIONS: Readonly<Record<PartName, readonly string[]>> = {
-  replica: ["config", "genesis", "cards", "program", "auditorKey"],
+  replica: ["config", "genesis", "cards", "program", "auditorKey", "follower"],
   gateway: ["connect", "metrics", "signIn", "key", "tokenFile", "sealingKey"],
   follower: ["connect", "metrics", "auditorKey"],
   mirror: ["connect", "metrics", "auditorKey", "to", "passwordFile", "sealingKey"],
@@ -56,14 +55,17 @@ interface InstallOptions
   readonly cards?: readonly string[];
   readonly program?: string;
   readonly auditorKey?: string;
+  readonly follower: boolean;
   readonly root?: string;
   readonly json?: true;
 }
 
-/** `destiny install`: runs a replica with its daily backup, a gateway, a follower or a mirror under systemd. */
+/** `destiny install`: runs a replica with its backup and follower, or a gateway, follower or mirror under systemd. */
 export function installCommand(): Command {
   return new Command("install")
-    .description("install a replica with its daily backup, a gateway, a follower or a mirror under systemd")
+    .description(
+      "install a replica with its backup and follower, or a gateway, follower or mirror under systemd",
+    )
     .addArgument(new Argument("[part]", "what to install").choices(PARTS).default("replica"))
     .argument("[flags...]", "after --: further options of destiny gateway, follow or mirror")
     .option("--config <folder>", "the folder of a stopped replica (default: the installed replica)")
@@ -78,8 +80,9 @@ export function installCommand(): Command {
     .addOption(programOption())
     .option(
       "--auditor-key <file>",
-      "the auditor's key for backup, follower and mirror (default: auditor.key in the folder of --config)",
+      "the auditor's key for backup, follower and mirror (default: auditor.key in the folder of --config, or a new key)",
     )
+    .option("--no-follower", "replica: do not set up the follower that saves the history for audits")
     .option("--connect <file>", "the cluster's client.json, on a machine without a replica")
     .option(
       "--sign-in <file>",
@@ -187,9 +190,9 @@ async function checkFlags(part: PartName, flags: string[]): Promise<void> {
 }
 
 function printReplica(installed: Installed, root: string, options: InstallOptions): void {
-  const backup = installed.units.includes(UNITS.backup)
-    ? `daily into ${join(root, PLACES.backups)}, which keeps the last 14`
-    : "NONE: repeat this command with --auditor-key FILE";
+  const history = installed.units.includes(UNITS.follower)
+    ? `saved in ${join(root, PLACES.history)}, for audits`
+    : "NOT saved on this machine: an audit needs a follower on another one";
   printLine(
     formatPairs([
       ["identity", installed.identity],
@@ -198,7 +201,8 @@ function printReplica(installed: Installed, root: string, options: InstallOption
         `${join(root, PLACES.replica)}, ${installed.isNew ? `moved from ${options.config}` : "as before"}`,
       ],
       ["code", join(root, PLACES.code)],
-      ["backup", backup],
+      ["backup", `daily into ${join(root, PLACES.backups)}, which keeps the last 14`],
+      ["history", history],
       ["log", `journalctl -u ${UNITS.replica}`],
       ["status", `destiny status --connect ${join(root, PLACES.description)}`],
     ]),

@@ -2,7 +2,6 @@ import { resolve } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { runsOwnService } from "@destiny/node/genesis/older-data";
-import { readClientsFile } from "@destiny/operator/init/clients-file";
 import { adviceFor } from "@destiny/operator/migrate/advice";
 import type { BridgeRestore } from "@destiny/operator/migrate/bridge-restore";
 import { PendingChangeError } from "@destiny/operator/migrate/crossing";
@@ -49,7 +48,6 @@ interface MigrateOptions {
   readonly clientKey?: string;
   readonly cluster?: string;
   readonly keepKeys?: true;
-  readonly clients?: string;
   readonly admins?: readonly string[];
   readonly threshold?: number;
   readonly basePort?: number;
@@ -96,11 +94,6 @@ export function migrateCommand(): Command {
       ).conflicts("dir"),
     )
     .addOption(keepKeysOption().conflicts("dir"))
-    .addOption(
-      new Option("--clients <file>", "with --from: the clients, in place of those of the export").conflicts(
-        "dir",
-      ),
-    )
     .addOption(
       new Option(
         "--admins <ids...>",
@@ -199,20 +192,12 @@ async function run(options: MigrateOptions): Promise<void> {
   );
 }
 
-function restoreOf({
-  cluster,
-  clients,
-  basePort,
-  keepKeys,
-  admins = [],
-  threshold,
-}: MigrateOptions): BridgeRestore {
-  const named = Object.entries({ "--cluster": cluster, "--clients": clients, "--base-port": basePort });
+function restoreOf({ cluster, basePort, keepKeys, admins = [], threshold }: MigrateOptions): BridgeRestore {
+  const named = Object.entries({ "--cluster": cluster, "--base-port": basePort });
   return {
     ...readExportedCluster(cluster),
     chosen: {
       keepKeys,
-      admission: clients === undefined ? undefined : readClientsFile(clients, note),
       administrators: readAdministrators(admins, threshold),
     },
     initOptions: named.flatMap(([flag, value]) => (value === undefined ? [] : [flag, `${value}`])),

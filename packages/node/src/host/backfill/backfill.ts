@@ -1,10 +1,10 @@
 import { openHexSeed } from "@destiny/crypto/signatures/hex-keys";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { hasHistory, slotsBeforeHistory } from "../../genesis/recorded-history.ts";
 import { configuredLogLimits } from "../../observability/disk-space.ts";
 import type { AuditLog, Hole } from "../../store/audit/audit-log.ts";
 import type { Store } from "../../store/store.ts";
 import type { HostOptions } from "../setup/host-options.ts";
-import { hasHistory } from "../setup/open-history.ts";
 import { fetchSlots } from "./fetch-slots.ts";
 import { BACKFILL_BYTES_MAX, BACKFILL_SLOTS_MAX } from "./slot-list.ts";
 
@@ -37,7 +37,7 @@ export class Backfill {
     // A member that restarts long after the epoch's start has no follower to help.
     if (log.end - start.slot > BACKFILL_SLOTS_MAX) return;
     const hole = holeNear(log, start.slot, Math.min(BACKFILL_BYTES_MAX, audit / 2));
-    if (hole === null || hole.last <= (epochs.find(hasHistory)?.start?.slot ?? 0)) return;
+    if (hole === null || hole.last <= slotsBeforeHistory(epochs)) return;
     const hostKey = openHexSeed(secrets.hostSeed);
     const { stopping: signal, openSocket } = this.#options;
     await new Promise<void>((onAgreed, reject) => {

@@ -2,8 +2,9 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import { makeCluster } from "@destiny/testkit/node/cluster-files";
 import { expect, test } from "vitest";
 import { loadReplicaConfiguration } from "../../configuration/replica-configuration.ts";
+import { hasHistory } from "../../genesis/recorded-history.ts";
 import type { AuditLog } from "../../store/audit/audit-log.ts";
-import { hasHistory, withHistory } from "./open-history.ts";
+import { withHistory } from "./open-history.ts";
 
 test("epochs from level 3 on have a history, and only those who may read every key may read it", async () => {
   const { genesis, replicaDirectories } = await makeCluster({

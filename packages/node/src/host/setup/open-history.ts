@@ -4,7 +4,6 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { epochOf } from "../../genesis/epoch.ts";
-import { type Genesis, parametersOf } from "../../genesis/genesis.ts";
 import type { Store } from "../../store/store.ts";
 import { HistorySource } from "../history/history-source.ts";
 import { Recorder } from "../history/recorder.ts";
@@ -13,15 +12,6 @@ import { type ServedReports, versionSource } from "../history/version-source.ts"
 import type { CheckedService } from "./open-replay-check.ts";
 
 type HistoryHooks = Pick<ReplicaOptions, "service" | "onResults" | "history" | "readSources">;
-
-/** The first feature level whose replicas recorded their history. */
-const HISTORY_LEVEL = 3;
-
-/** Whether the replicas of an epoch, also of a past one, record the history. Its state must be a tree from the first slot on. */
-export function hasHistory(genesis: Genesis): boolean {
-  const { featureLevel, treeFrom } = parametersOf(genesis);
-  return featureLevel >= HISTORY_LEVEL && treeFrom === 0;
-}
 
 interface HistoryParts {
   readonly store: Pick<Store, "openAuditLog">;

@@ -77,6 +77,8 @@ export class AuditLog {
   #syncUpToSlot: SequenceNumber;
   #durableSlot: SequenceNumber;
   #backgroundWrite: Promise<void> | null = null;
+  /** The highest slot from which a reader has wanted records since the log was opened. */
+  #wantedSlot: SequenceNumber = 0;
   #hasFailed = false;
   #isClosed = false;
 
@@ -94,6 +96,12 @@ export class AuditLog {
   /** The size of the log's files. */
   get bytes(): number {
     return this.#segments.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  /** The oldest slot that the log has, and whether a reader has come that far. Such a reader can go on without a gap. */
+  get reach(): { readonly firstSlot: SequenceNumber; readonly isFollowed: boolean } {
+    const firstSlot = this.#segments[0]?.number ?? this.#end;
+    return { firstSlot, isFollowed: this.#wantedSlot >= firstSlot };
   }
 
   /** The slot after the last one that was appended or skipped. */
@@ -155,6 +163,7 @@ export class AuditLog {
    * lacks that slot.
    */
   *extents(from: SequenceNumber): Generator<SlotExtent> {
+    this.#wantedSlot = Math.max(this.#wantedSlot, Math.min(from, this.#end));
     let at = this.#segments.findLastIndex(({ number }) => number <= from);
     for (let segment = this.#segments[at]; segment !== undefined; segment = this.#segments[at]) {
       const { slots, ends } = this.#indexOf(segment);
