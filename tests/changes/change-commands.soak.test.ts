@@ -186,7 +186,9 @@ test("a cluster is raised while a member is down, and a new version follows", {
     const where = "--connect operator/client.json";
     await run(`call add ${where}`);
     await local.kill(3);
-    const drafted = await run(`upgrade --without 3 --out level.json ${where}`);
+    const raise = `upgrade --without 3 --out level.json ${where} --keep-open history,quota`;
+    expect(await run(raise, 2)).toContain("nothing is known of the HTTP port of replica 3");
+    const drafted = await run(`${raise},http`);
     expect(drafted).toContain("must get this version of Destiny before it starts again");
     await run(`approve level.json --key operator/admin.key ${where}`);
     await run(`change level.json ${where}`);

@@ -4,6 +4,7 @@ import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
+import { KEEP_OPEN } from "../support/releases/keep-open.ts";
 
 type Db = Awaited<ReturnType<typeof connect>>;
 
@@ -46,7 +47,7 @@ test("connections with one key get true answers before, during and after a raise
   const watched = first.watch({ prefix: "watched", after: revision })[Symbol.asyncIterator]().next();
   let isRaised = false;
   const during = work(first, "during", () => !isRaised);
-  const raised = await destiny("upgrade", "--dir", directory);
+  const raised = await destiny("upgrade", ...KEEP_OPEN, "--dir", directory);
   isRaised = true;
   expect([raised.code, await during], raised.stderr).toEqual([0, []]);
 

@@ -7,8 +7,8 @@ import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
 import { startInstalled } from "../support/clusters/installed-parts.ts";
-import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { succeeds } from "../support/clusters/operated-cluster.ts";
+import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { Command } from "../support/command.ts";
 import { until } from "../support/until.ts";
 
@@ -59,7 +59,7 @@ test("status warns of a history that nobody saves, and a late follower begins at
   const isWarned = async (): Promise<boolean> =>
     (await succeeds("status", ...dir)).includes("no follower reads");
   expect(await isWarned()).toBe(false);
-  for (let i = 0; i < 20; i += 1) await db.put("large", "x".repeat(400_000));
+  for (let i = 0; i < 30; i += 1) await db.put("large", "x".repeat(250_000));
   await succeeds("export", ...dir, "--out", join(cluster.local.directory, "..", "checkpoint"));
   await until("the warning", isWarned, HANG_MILLIS);
 

@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { startGateway, untilReady } from "../support/clusters/gateway-process.ts";
 import { TestCluster, type TestPlan } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
+import { KEEP_OPEN } from "../support/releases/keep-open.ts";
 import { NOTES_FILE } from "../support/services/notes-service.ts";
 import { until } from "../support/until.ts";
 
@@ -45,7 +46,7 @@ test("the gateway follows the cluster through a raise, and updates its copy of c
   writeFileSync(copy, JSON.stringify(first));
   const { ask } = await open("--connect", copy);
   expect((await ask("PUT /kv/a", "one"))[0]).toBe(201);
-  expect(await destiny("upgrade", "--dir", directory)).toMatchObject({ code: 0 });
+  expect(await destiny("upgrade", ...KEEP_OPEN, "--dir", directory)).toMatchObject({ code: 0 });
   expect(await ask("GET /kv/a")).toEqual([200, "one"]);
   await until("the copy is of epoch 1", () => JSON.parse(readFileSync(copy, "utf8")).epoch === 1);
   const [, receipt] = await ask("PUT /receipts/kv/a", "two");
@@ -123,7 +124,7 @@ test("idempotency keys hold across a raise and with --former-key, and expire", {
   const put = async ({ ask }: typeof first, key: string) =>
     (await ask(`PUT /kv/${key}`, "", { "Idempotency-Key": key }))[0];
   expect(await put(first, "before")).toBe(201);
-  expect((await destiny("upgrade", "--dir", directory)).code).toBe(0);
+  expect((await destiny("upgrade", ...KEEP_OPEN, "--dir", directory)).code).toBe(0);
   await first.ask("PUT /kv/other");
   expect([await put(first, "before"), await put(first, "after")]).toEqual([201, 201]);
 

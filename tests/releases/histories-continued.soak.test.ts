@@ -9,6 +9,7 @@ import {
   summaryOfCalls,
   summaryOfKept,
 } from "../support/releases/histories.ts";
+import { KEEP_OPEN } from "../support/releases/keep-open.ts";
 import { done, openSamples, PATIENCE_MILLIS, withCluster } from "../support/releases/samples.ts";
 import { until } from "../support/until.ts";
 import { clusterNamed, keyOptionsOf } from "./clusters.ts";
@@ -52,6 +53,7 @@ test("a running mirror of 0.8.0 passes from the bridge to this version at the ra
       await until("the bridge has continued the mirror", () => mirrored() > sample.executed, PATIENCE_MILLIS);
       await done(
         "upgrade",
+        ...KEEP_OPEN,
         "--dir",
         dir,
         ...keyOptionsOf(samples, clusterNamed("0.8.0", "tenders-dqpbft-4")),
@@ -81,7 +83,7 @@ test("a history of 0.3.0 holds through its old program, the migration and the ra
   const [dir, history] = [at("migrated/reminders-destiny-3"), at("reminders-history")];
   let lastSlot = 0;
   await withCluster(dir, at("migrated/reminders-destiny-3/versions/reminders-3.json"), async () => {
-    await done("upgrade", "--dir", dir);
+    await done("upgrade", ...KEEP_OPEN, "--dir", dir);
     lastSlot = JSON.parse(await done("follow", "--dir", dir, ...ONCE, "--out", history, "--json")).slot;
   });
   const code = [...CARRIED, "--program", at("reminders.mjs")];

@@ -9,6 +9,7 @@ import {
   summaryOfCalls,
   summaryOfKept,
 } from "../support/releases/histories.ts";
+import { KEEP_OPEN } from "../support/releases/keep-open.ts";
 import { done, openSamples, PATIENCE_MILLIS, withCluster } from "../support/releases/samples.ts";
 
 test("the bridge executes the old epochs of a history and a mirror, and this version the rest", {
@@ -21,7 +22,7 @@ test("the bridge executes the old epochs of a history and a mirror, and this ver
   const reader = ["--dir", dir, "--key", at("auditor.key"), "--once", "--deadline", "300"];
   let lastSlot = 0;
   await withCluster(dir, at("versions/books-2.json"), async () => {
-    await done("upgrade", "--dir", dir);
+    await done("upgrade", ...KEEP_OPEN, "--dir", dir);
     await destiny("call", "note", '{"text":"raised"}', "--dir", dir, "--deadline", "300");
     lastSlot = JSON.parse(await done("follow", ...reader, "--out", history, "--json")).slot;
     await done("mirror", ...reader, ...CARRIED, ...bridge, "--to", database);

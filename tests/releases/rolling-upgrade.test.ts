@@ -1,10 +1,15 @@
 // A cluster of the last release is upgraded one replica at a time and then raised, while clients of both versions write and read.
+import { randomUUID } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { createClientKey } from "@destiny/node/configuration/key-files";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { connect } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
+import { destiny } from "../support/command.ts";
 import { MixedCluster, STEP_MILLIS } from "../support/releases/mixed-cluster.ts";
 import { CURRENT, LAST_RELEASE, releasedBuild } from "../support/releases/released-builds.ts";
 import { installParcels, PARCELS_QUOTA } from "../support/services/parcels.ts";
@@ -54,8 +59,44 @@ async function upgradeAll(upgrade: MixedCluster, cluster: LocalCluster, ...optio
     );
   }
   await upgrade.expectService("after the upgrade");
-  await upgrade.run(CURRENT, "upgrade", "--dir", "cluster");
+  expect(await accessTo(cluster)).toEqual({ keyless: true, newKey: true });
+
+  const raise = [CURRENT, "upgrade", "--dir", "cluster"] as const;
+  const open = ["anyone", "history", "http"];
+  if (cluster.genesis.parameters.quotaBytes === undefined) open.push("quota");
+  if (cluster.genesis.protocol === DESTINY.protocol) open.push("protocol");
+  const listed = await upgrade.run(...raise, "--dry-run");
+  expect(listed.match(/(?<=^ {4})[a-z]+(?=: )/gm)).toEqual(open);
+  await expect(upgrade.run(...raise, "--keep-open", "anyone")).rejects.toThrow(`--keep-open ${open.join()}`);
+  await upgrade.run(...raise, "--keep-open", open.join(), "--out", "raise.json");
+  expect(await upgrade.run(CURRENT, "approve", "raise.json", "--dir", "cluster")).toContain(
+    "http STAYS OPEN",
+  );
+  await upgrade.run(CURRENT, "change", "raise.json", "--dir", "cluster");
   expect(cluster.genesis.parameters.featureLevel).toBe(NEWEST_FEATURE_LEVEL);
+  expect(await accessTo(cluster)).toEqual({ keyless: true, newKey: true });
+}
+
+/** Whether replica 0 serves a request without a key, and whether the cluster serves a key that is new. */
+async function accessTo(cluster: LocalCluster): Promise<{ keyless: boolean; newKey: boolean }> {
+  const url = urlOf(present(cluster.genesis.replicas[0]?.http ?? undefined, "an HTTP port"));
+  const isStore = cluster.genesis.service?.name !== "parcels";
+  const post = { method: "POST", body: '"a"', headers: { "content-type": "application/json" } };
+  const { ok } = await (isStore ? fetch(`${url}/kv?limit=1`) : fetch(`${url}/call/steps`, post));
+  const key = join(cluster.directory, "..", `${randomUUID()}.key`);
+  createClientKey(key);
+  const words = isStore ? ["put", "a", "b"] : ["call", "steps", '"a"'];
+  const { code, stderr } = await destiny(
+    ...words,
+    "--dir",
+    cluster.directory,
+    "--key",
+    key,
+    "--deadline",
+    `${STEP_MILLIS / 1_000}`,
+  );
+  if (code !== 0) expect(stderr).toContain("does not admit");
+  return { keyless: ok, newKey: code === 0 };
 }
 
 async function awaitEqualStates(upgrade: MixedCluster, cluster: LocalCluster): Promise<void> {
@@ -112,12 +153,17 @@ async function upgradeParcels(shape: typeof DESTINY): Promise<void> {
   upgrade.startWriter("old-late", before.writer);
   await upgrade.expectService("at the newest level");
 
+  const settings = join(cluster.replicaDirectory(0), "replica.json");
+  writeFileSync(settings, JSON.stringify({ ...JSON.parse(readFileSync(settings, "utf8")), relayOnly: true }));
+
   // The writers' next comparisons read what the disks hold.
   await Promise.all(cluster.genesis.replicas.map(({ id }) => upgrade.stopReplica(id)));
   for (const { id } of cluster.genesis.replicas)
     upgrade.startReplica(id, CURRENT, "--program", after.service);
   await upgrade.expectService("after a restart of all replicas");
   await upgrade.stopWriters();
+  await upgrade.run(CURRENT, "clients", "add", "cluster/client.key", "--only", "--dir", "cluster");
+  expect(await accessTo(cluster)).toEqual({ keyless: false, newKey: false });
   await awaitEqualStates(upgrade, cluster);
 }
 

@@ -10,6 +10,7 @@ import { describeFirstProgram } from "@destiny/operator/local/describe-program";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
+import { KEEP_OPEN } from "../support/releases/keep-open.ts";
 import {
   cachingService,
   FUNCTION_COUNT,
@@ -96,7 +97,9 @@ test.each(VARIANTS)(
     onTestFinished(() => cluster.close());
     const { local } = cluster;
     if (isRaised || isEdited)
-      expect(await destiny("upgrade", "--dir", dirname(local.replicaDirectory(0)))).toMatchObject({
+      expect(
+        await destiny("upgrade", ...KEEP_OPEN, "--dir", dirname(local.replicaDirectory(0))),
+      ).toMatchObject({
         code: 0,
       });
     const client = await cluster.client({ coordinator: 0 });

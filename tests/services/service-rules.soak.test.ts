@@ -9,6 +9,7 @@ import { expect, onTestFinished, test } from "vitest";
 import { followAndAudit } from "../support/clusters/audited.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { destiny } from "../support/command.ts";
+import { KEEP_OPEN } from "../support/releases/keep-open.ts";
 
 const PROGRAM = `import { defineService } from "destiny";
 import packageMode from "./node_modules/mode.mjs";
@@ -56,7 +57,7 @@ async function raised() {
   const db = await connect(local.directory);
   onTestFinished(() => db.close());
   expect(await v1(db).bill()).toEqual(BILL);
-  await succeeds("upgrade", "--dir", local.directory);
+  await succeeds("upgrade", ...KEEP_OPEN, "--dir", local.directory);
   expect(await v1(db).bill()).toEqual(BILL);
   return { folder, program, local, db, v1, v2 };
 }

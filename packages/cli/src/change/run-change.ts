@@ -22,6 +22,7 @@ import { describeApprovals, leaveForApproval, readSeeds, withSavedApprovals } fr
 import type { ChangeOptions } from "./change-options.ts";
 import { ChangeOutput } from "./change-output.ts";
 import { describeChangedModules } from "./changed-modules.ts";
+import { checkDecided, describeOpenAtRaise } from "./keep-open.ts";
 import { signerChoicesOf } from "./signer-options.ts";
 import { describeUpgradeEffects, UnfitEntries } from "./upgrade-effects.ts";
 
@@ -92,6 +93,7 @@ export function showDifference(
     ...describeDifference(survey.current, proposal, survey.addressConflicts, survey.epochs),
     ...modules,
     ...describeUpgradeEffects(survey, proposal),
+    ...describeOpenAtRaise(survey, proposal),
     ...more,
   ]);
 }
@@ -99,6 +101,7 @@ export function showDifference(
 /** Submits and watches a proposal that has its approvals, and otherwise writes it to a file. */
 export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> {
   const { survey, options, output } = run;
+  checkDecided(survey, proposal, options);
   const isAccepted = isPending(survey, proposal);
   const approvals = `${options.dryRun ? "would be " : ""}${describeApprovals(survey, proposal)}`;
   output.line(isAccepted ? "the cluster has accepted this change" : approvals);

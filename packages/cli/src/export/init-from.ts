@@ -8,7 +8,7 @@ import { FILES } from "@destiny/node/configuration/replica-files";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import { type RestoredCluster, type RestoreOptions, restoreCluster } from "@destiny/operator/export/restore";
-import { restoredKeyWarnings } from "@destiny/operator/export/restored-keys";
+import { restoreWarningsOf } from "@destiny/operator/export/restored-keys";
 import type { ClusterPlan, InitialCluster } from "@destiny/operator/init/init-cluster";
 import { UsageError } from "../output/failure.ts";
 import { interruption } from "../output/interruption.ts";
@@ -42,7 +42,7 @@ export async function initFrom(
     }),
   );
   if (options.json === undefined) describe(made, options);
-  const warnings = restoredKeyWarnings(made.from, made.genesis);
+  const warnings = restoreWarningsOf(made.from, made.genesis);
   for (const warning of warnings) note(`warning: ${warning}`);
   const { from, ...initial } = made;
   const { featureLevel } = parametersOf(made.genesis);

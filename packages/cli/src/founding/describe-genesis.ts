@@ -13,7 +13,7 @@ import { canOnePartyFillDisks } from "@destiny/node/genesis/quota";
 import { describeSurvival } from "@destiny/node/genesis/survival";
 import { seatsOf } from "@destiny/operator/changes/seats";
 import type { RestoredExport } from "@destiny/operator/export/restore";
-import { restoredKeyWarnings } from "@destiny/operator/export/restored-keys";
+import { restoreWarningsOf } from "@destiny/operator/export/restored-keys";
 import { fingerprintOfFounder, readFounders } from "@destiny/operator/founding/founding-cards";
 import { keysOfOrganisations, rightsBeyondCards } from "@destiny/operator/founding/organisations";
 import { warningsOf } from "@destiny/operator/founding/warnings";
@@ -170,7 +170,7 @@ export function allWarnings(
   const founders = cards && readFounders(cards);
   return [
     ...warningsOf(genesis),
-    ...(from ? restoredKeyWarnings(from, genesis, founders && keysOfOrganisations(genesis, founders)) : []),
+    ...(from ? restoreWarningsOf(from, genesis, founders && keysOfOrganisations(genesis, founders)) : []),
     ...(founders ? rightsBeyondCards(genesis, founders) : []),
     ...(from && isHistoryClosed(from.genesis) && !isHistoryClosed(genesis)
       ? ["The exported cluster had a closed history, and this one has an open history."]

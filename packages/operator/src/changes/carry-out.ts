@@ -10,6 +10,7 @@ import { ChangeError } from "./change-error.ts";
 import { submitterSeed, updateClientFile } from "./cluster-folder.ts";
 import { checkReachable, isPending } from "./plan.ts";
 import { approvedChangeOf, type Proposal } from "./proposal.ts";
+import { checkKeptOpen } from "./review/open-settings.ts";
 import type { Survey } from "./survey.ts";
 import { askPresentAndNextMembers, awaitEnd, awaitStable, type WatchOptions } from "./watch.ts";
 
@@ -53,6 +54,7 @@ export async function carryOut(
   proposal: Proposal,
   options: CarryOutOptions,
 ): Promise<readonly Genesis[]> {
+  if (!isPending(survey, proposal)) checkKeptOpen(survey, proposal);
   const seed = isPending(survey, proposal) ? null : submitterSeed(survey, options.clientSeed, options.seeds);
   const over = new AbortController();
   const signal = AbortSignal.any([over.signal, ...(options.signal ? [options.signal] : [])]);

@@ -10,6 +10,7 @@ import { outlineShape } from "@destiny/runtime/program/version-file/outline-shap
 import { replaceFile } from "@destiny/system/files/replace-file";
 import { z } from "zod";
 import type { Proposal } from "./proposal.ts";
+import { OPEN_NAMES } from "./review/open-settings.ts";
 
 const FORMAT_VERSION = 1;
 const REMEDY = "name a change.json as destiny wrote it";
@@ -26,6 +27,7 @@ const shape = z.strictObject({
     .array(z.strictObject({ key: keyShape, signature: hexOf(SIGNATURE_BYTES) }))
     .max(ADMINISTRATORS_MAX),
   modules: outlineShape.optional(),
+  keptOpen: z.array(z.enum(OPEN_NAMES)).optional(),
 });
 
 /** Reads a `change.json` and checks its shape, but not its approvals. Throws {@link ConfigurationError}. */

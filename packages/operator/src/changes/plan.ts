@@ -9,6 +9,7 @@ import { checkConfirmed, conflictsIn } from "./agreed-addresses.ts";
 import { ChangeError, lateCancellationError, nameReplicas } from "./change-error.ts";
 import { checkMigrated, positionOf } from "./draft.ts";
 import { digestOfProposal, type Proposal } from "./proposal.ts";
+import type { OpenName } from "./review/open-settings.ts";
 import { seatsOf, withSeats } from "./seats.ts";
 import { checkKeptSigners, checkNewSigners, type SignerChoices } from "./signer-rules.ts";
 import type { Survey } from "./survey.ts";
@@ -21,6 +22,8 @@ export interface Choices extends SignerChoices {
   readonly lowerF?: boolean | undefined;
   /** Whether the change may take the place of another pending change. */
   readonly replacePending?: boolean | undefined;
+  /** The settings that a raise may leave open. */
+  readonly keepOpen?: readonly OpenName[] | undefined;
 }
 
 /**
@@ -51,7 +54,13 @@ export function propose(survey: Survey, next: Genesis, choices: Choices): Propos
   const proposal = { cluster, epoch: epochAfter(current), serial: serial + 1, next, required, approvals: [] };
   checkProposal(survey, proposal);
   checkNewSigners(survey, next, choices);
-  return proposal;
+  return withKeptOpen(proposal, choices);
+}
+
+/** The proposal with the further settings that an administrator leaves open. */
+export function withKeptOpen(proposal: Proposal, { keepOpen }: Pick<Choices, "keepOpen">): Proposal {
+  if (keepOpen === undefined) return proposal;
+  return { ...proposal, keptOpen: [...new Set([...(proposal.keptOpen ?? []), ...keepOpen])] };
 }
 
 /** The proposal that cancels the pending change, without approvals. */

@@ -8,9 +8,10 @@ import { decodeDescription, encodeDescription } from "@destiny/node/genesis/desc
 import { administratorsOf, digestOfHex } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { Outline } from "@destiny/runtime/program/version-file/outline";
+import type { Raise } from "./review/open-settings.ts";
 
 /** A change with the approvals that it has so far. Keys and signatures are in hex. */
-export interface Proposal {
+export interface Proposal extends Pick<Raise, "keptOpen"> {
   /** The cluster's identity. */
   readonly cluster: string;
   /** The epoch that the change begins. */

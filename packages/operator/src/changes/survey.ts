@@ -22,6 +22,7 @@ import { type Answer, agreeingReports, askMachine, extendChain, type Machine } f
 import { ChangeError, nameReplicas } from "./change-error.ts";
 import type { Basis } from "./draft.ts";
 import { type Proposal, proposalOf } from "./proposal.ts";
+import type { KeylessPorts } from "./review/open-settings.ts";
 
 /**
  * How often the members are asked before the survey gives up. Their reports differ for a moment while a
@@ -49,6 +50,7 @@ export interface Survey extends Basis {
   readonly serviceName: string | undefined;
   /** The numbers of the members that do not answer. */
   readonly silent: readonly number[];
+  readonly keylessPorts?: KeylessPorts;
   /** The addresses of epoch 0 that differ among the files. */
   readonly addressConflicts?: readonly AddressConflict[];
   /** The programs of the members that answer. */
@@ -227,6 +229,7 @@ function agreedSurvey(
     pending: change && proposalOf(cluster, change),
     failure: agreed.failure,
     silent: silentMembersOf(current, answers),
+    keylessPorts: new Map(replicas.map((each) => [memberOf(each), reports[each.id]?.isHttpOpen])),
     serviceName:
       current.service?.name ?? agreeingReports(voters, oneCorrect, serviceNameOf).map(serviceNameOf)[0],
     addressConflicts,

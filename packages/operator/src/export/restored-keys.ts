@@ -13,6 +13,7 @@ import {
   nameKey,
   type PastKey,
 } from "@destiny/node/genesis/key-list";
+import { openWarningsOf } from "../changes/review/open-settings.ts";
 import type { RestoredExport } from "./restore.ts";
 import { doubtAboutKeys } from "./restore-decisions.ts";
 
@@ -41,6 +42,18 @@ interface Survivor {
 }
 
 type Line = readonly [key: ListedKey, text: string];
+
+/** All warnings about a restored cluster: those of {@link restoredKeyWarnings}, and its open settings. */
+export function restoreWarningsOf(
+  from: RestoredExport,
+  restored: Genesis,
+  named?: readonly ListedKey[],
+): string[] {
+  return [
+    ...restoredKeyWarnings(from, restored, named),
+    ...openWarningsOf("These settings of the restored cluster are open:", restored),
+  ];
+}
 
 /** The warnings about the old cluster's keys. The caller has shown the `named` keys with their present owners. */
 export function restoredKeyWarnings(

@@ -4,7 +4,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { readChangeFile } from "@destiny/operator/changes/change-file";
 import { hostSeedOf, seedsAtHand } from "@destiny/operator/changes/cluster-folder";
-import { checkProposal } from "@destiny/operator/changes/plan";
+import { checkProposal, withKeptOpen } from "@destiny/operator/changes/plan";
 import { approve } from "@destiny/operator/changes/proposal";
 import { checkNewSigners } from "@destiny/operator/changes/signer-rules";
 import { type Survey, surveyCluster } from "@destiny/operator/changes/survey";
@@ -14,6 +14,7 @@ import { type ChangeOptions, withApprovalOptions } from "../../change/change-opt
 import { ChangeOutput } from "../../change/change-output.ts";
 import { describeChangedModules } from "../../change/changed-modules.ts";
 import { checkProgram } from "../../change/check-program.ts";
+import { checkDecided, keepOpenOption } from "../../change/keep-open.ts";
 import { beginRun, type ChangeRun, showDifference } from "../../change/run-change.ts";
 import { signerChoicesOf, withSignerOptions } from "../../change/signer-options.ts";
 import { UsageError } from "../../output/failure.ts";
@@ -49,12 +50,15 @@ export function approveCommand(): Command {
       "--config <folder>",
       "sign with the host key of this replica, if the cluster has no administrators",
     );
-  return withSignerOptions(withApprovalOptions(command)).addHelpText("after", EXAMPLES).action(approveFile);
+  return withSignerOptions(withApprovalOptions(command))
+    .addOption(keepOpenOption())
+    .addHelpText("after", EXAMPLES)
+    .action(approveFile);
 }
 
 async function approveFile(file: string, options: ApproveOptions): Promise<void> {
   if (options.load && options.program === undefined) throw new UsageError("--load needs --program FILE");
-  const proposal = readChangeFile(file);
+  const proposal = withKeptOpen(readChangeFile(file), options);
   const run = await begin(options);
   const { survey, output } = run;
   checkProposal(survey, proposal);
@@ -68,6 +72,7 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   if (refusal !== undefined) throw refusal;
   if (program !== undefined) output.line(`${program} is the program that the change names`);
   if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);
+  checkDecided(survey, proposal, options);
   const approved = approve(proposal, survey.current, seeds);
   output.line(describeApprovals(survey, approved));
   if (options.dryRun) output.end("dry-run", survey.epochs.length - 1);

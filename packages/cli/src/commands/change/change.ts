@@ -1,12 +1,18 @@
 import { checkNextMembers } from "@destiny/operator/changes/carry-out";
 import { readChangeFile } from "@destiny/operator/changes/change-file";
 import { seedsAtHand } from "@destiny/operator/changes/cluster-folder";
-import { checkProposal, isCarriedOut, proposeCancellation } from "@destiny/operator/changes/plan";
+import {
+  checkProposal,
+  isCarriedOut,
+  proposeCancellation,
+  withKeptOpen,
+} from "@destiny/operator/changes/plan";
 import { approve, missingApprovals } from "@destiny/operator/changes/proposal";
 import { checkNewSigners } from "@destiny/operator/changes/signer-rules";
 import { Command } from "commander";
 import { describeApprovals, readSeeds, withSavedApprovals } from "../../change/approvals.ts";
 import { type ChangeOptions, withSubmitOptions } from "../../change/change-options.ts";
+import { keepOpenOption } from "../../change/keep-open.ts";
 import {
   beginRun,
   type ChangeRun,
@@ -38,7 +44,10 @@ export function changeCommand(): Command {
     .description("submit a change.json, or watch or cancel the pending change")
     .argument("[file]", "a change.json")
     .option("--cancel", "cancel the pending change");
-  return withSignerOptions(withSubmitOptions(command)).addHelpText("after", EXAMPLES).action(change);
+  return withSignerOptions(withSubmitOptions(command))
+    .addOption(keepOpenOption())
+    .addHelpText("after", EXAMPLES)
+    .action(change);
 }
 
 async function change(file: string | undefined, options: Options): Promise<void> {
@@ -58,7 +67,7 @@ async function change(file: string | undefined, options: Options): Promise<void>
 
 /** Only keys that `--key` names sign here, so that submitting a file approves nothing by accident. */
 async function submitFile(file: string, options: Options): Promise<void> {
-  const read = readChangeFile(file);
+  const read = withKeptOpen(readChangeFile(file), options);
   const run = await beginRun(options);
   const { survey } = run;
   if (isCarriedOut(survey, read)) return confirmInForce(run);

@@ -18,6 +18,7 @@ import { sharesGlobals } from "@destiny/runtime/program/version-file/shared-glob
 import { hasDigest, versionDigestOf } from "@destiny/runtime/program/version-file/version-digest";
 import { Command, Option } from "commander";
 import { type ChangeOptions, withDraftOptions } from "../../change/change-options.ts";
+import { keepOpenOption } from "../../change/keep-open.ts";
 import { runChange } from "../../change/run-change.ts";
 import { forecastWork } from "../../change/work-forecast.ts";
 import { whole } from "../../options/options.ts";
@@ -33,7 +34,8 @@ Examples:
 Restart every replica with the new program or the new version of Destiny first, one at a time. Before a raise, also
 upgrade followers, mirrors, backups, and the commands of operators and administrators.
 
-A raise leaves the stored data as it is. Before it asks for approval, the command lists all that changes.`;
+A raise leaves the stored data as it is. Before it asks for approval, the command lists all that changes. It also lists
+the settings that are open, and waits until each is closed or named in --keep-open.`;
 
 interface UpgradeOptions extends ChangeOptions {
   readonly service?: string;
@@ -57,7 +59,7 @@ export function upgradeCommand(): Command {
       "--uncounted-collections",
       "let a service outside its realm cache collections; weakens the limits of work",
     );
-  return withDraftOptions(command).addHelpText("after", EXAMPLES).action(upgrade);
+  return withDraftOptions(command).addOption(keepOpenOption()).addHelpText("after", EXAMPLES).action(upgrade);
 }
 
 async function upgrade(options: UpgradeOptions): Promise<void> {

@@ -1,11 +1,15 @@
 import { resolve } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
-import { parametersOf } from "@destiny/node/genesis/genesis";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
 import { runsOwnService } from "@destiny/node/genesis/older-data";
+import { openWarningsOf } from "@destiny/operator/changes/review/open-settings";
+import { ClusterMachines } from "@destiny/operator/local/cluster-machines";
 import { adviceFor } from "@destiny/operator/migrate/advice";
 import type { BridgeRestore } from "@destiny/operator/migrate/bridge-restore";
 import { PendingChangeError } from "@destiny/operator/migrate/crossing";
 import { examine, type Findings } from "@destiny/operator/migrate/findings";
+import { keylessPortsIn } from "@destiny/operator/migrate/members";
 import { migrate } from "@destiny/operator/migrate/migrate";
 import { describeService } from "@destiny/runtime/program/program";
 import { Command, Option } from "commander";
@@ -135,6 +139,8 @@ async function check(path: string, { program, json }: MigrateOptions): Promise<v
   printLine([subject, ...verdictOf(findings, isReady)].map(printable).join("\n"));
   if (steps.length > 0) printSteps(steps, findings);
   for (const remark of remarks) printLine(`\n${printable(remark)}`);
+  if (kind === "cluster") printOpen(epoch, path);
+  if (kind === "replica") printOpen(epoch, undefined);
 }
 
 function printSteps(steps: readonly string[], { kind, causes }: Findings): void {
@@ -143,6 +149,14 @@ function printSteps(steps: readonly string[], { kind, causes }: Findings): void 
   const hasBridgeCommands = (kind === "cluster" || kind === "replica") && causes.length > 0;
   const isByPath = asTyped("destiny up").startsWith("node ");
   invocation().stdout.write(`\n${hasBridgeCommands && isByPath ? list : asTyped(list)}`);
+}
+
+/** Lists what the raise will ask about. `directory` is the cluster's folder, if this machine has it. */
+function printOpen(epoch: Genesis, directory: string | undefined): void {
+  if (parametersOf(epoch).featureLevel >= NEWEST_FEATURE_LEVEL) return;
+  const ports = directory === undefined ? undefined : keylessPortsIn(new ClusterMachines(directory));
+  const heading = "destiny upgrade waits until each of these settings is closed, or named in --keep-open:";
+  for (const text of openWarningsOf(heading, epoch, ports)) printLine(`\n${text}`);
 }
 
 function verdictOf({ causes, unknownRules }: Findings, isReady: boolean): string[] {
@@ -190,6 +204,7 @@ async function run(options: MigrateOptions): Promise<void> {
       ? "The cluster has a new identity and new keys: give its client.json to all clients."
       : `Never start ${dir} again, because its replicas have the same keys.`,
   );
+  printOpen(epoch, out);
 }
 
 function restoreOf({ cluster, basePort, keepKeys, admins = [], threshold }: MigrateOptions): BridgeRestore {
