@@ -21,8 +21,8 @@ const FILE = { id: keyOf("file"), size: 5, type: "text/plain" };
 const textOf = (outcome: Outcome) => (outcome.ok ? decodeUtf8(outcome.result) : outcome.text);
 let timestamp = 0;
 
-/** A cluster of level 10 whose version came into force at this level. */
-function start(versionLevel: number, after?: Stage) {
+/** A cluster whose version came into force at this level. */
+function start(versionLevel: number, after?: Stage, featureLevel = 10) {
   let body: Body = () => null;
   const service = defineService({
     name: "desk",
@@ -35,7 +35,7 @@ function start(versionLevel: number, after?: Stage) {
       offer: command(sealedAttachment("offer"), () => null),
     },
   }).create();
-  const stage = new Stage({ featureLevel: 10, versionLevel }, { service, ...(after && { after }) });
+  const stage = new Stage({ featureLevel, versionLevel }, { service, ...(after && { after }) });
   const execute = (client: string, operation: Uint8Array): Outcome =>
     decodeOutcome(
       stage.execute(...timed(1, request(client, ++timestamp, [operation]))).flat()[0] as Uint8Array,
@@ -100,7 +100,14 @@ test("an event of a service with roles names its readers, or says anyone", () =>
   for (const options of [{ anyone: true }, { readers: ["ann"] }])
     expect(run("ann", emitting(options))).toBe("null");
   expect(start(9).run("ann", emitting())).toBe("null");
-  expect(start(9).run("ann", emitting({ anyone: true }))).toContain("anyone");
+});
+
+test.each<[string, Body]>([
+  ["anyone", ({ emit }) => emit("told", 1, { anyone: true })],
+  ["anyCaller", ({ cancel }) => void cancel({ id: "scheduled-1", anyCaller: true })],
+])("every version can say %s, once the cluster has level 10", (_, body) => {
+  expect(start(9).run("ann", body)).toBe("null");
+  expect(start(9, undefined, 9).run("ann", body)).toMatch(/^(emit|cancel): /);
 });
 
 test("only a version of level 9 keeps an unchecked sealed value", () => {

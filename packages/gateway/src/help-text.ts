@@ -14,7 +14,8 @@ const STATUS_ROUTES_HELP = `  GET    /status    how this process is, as JSON
 `;
 const RELAY_ROUTE_HELP = `  POST   /relay     for pages that verify answers themselves: import "destiny/browser"
 `;
-const ATTACHMENT_ROUTES_HELP = `  POST   /attachments            uploads the body, and gives its reference
+const ATTACHMENT_ROUTES_HELP = `  POST   /attachments            uploads the body, and gives its reference; a service with sealed
+                                 attachments needs ?plain or ?seal=LABEL
   GET    /attachments/ID?size=N  downloads an attachment
 `;
 const SEALED_ROUTES_HELP = `  POST   /sealed/seal   {"name","entry","readers","content"} gives a sealed value for a call

@@ -2,7 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
 import { readersOf } from "../interface/event-readers.ts";
-import { type Invocation, isGuarded } from "../interface/invocation.ts";
+import type { Invocation } from "../interface/invocation.ts";
 import { tagOfVersion, withOldestReader, withVersion } from "../interface/version-tag.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import type { CheckedData } from "../values/checked-data.ts";
@@ -136,7 +136,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   get emit(): (type: string, data: unknown, options?: unknown) => void {
     return (type, data, options) => {
       const invocation = this.#invocationFor("emit");
-      const readers = readersOf(options, this.#declaredRoles, isGuarded(invocation));
+      const readers = readersOf(options, this.#declaredRoles, invocation);
       const { events, taggedVersion, oldestReader } = this.#declarationsFor("emit");
       const json = pooledJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
       invocation.emit({

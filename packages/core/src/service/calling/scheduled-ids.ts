@@ -1,5 +1,5 @@
 // The ids of scheduled commands. They are no secrets: replicas have none, and queries often show the ids.
-import { cancelThrough, type Invocation, isGuarded } from "../interface/invocation.ts";
+import { cancelThrough, type Invocation, isGuarded, takesWaivers } from "../interface/invocation.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { decodeJson } from "../values/canonical-json.ts";
 import { countSize } from "../values/function-guard.ts";
@@ -26,7 +26,7 @@ export class Cancellations {
 
   cancel(given: unknown, invocation: Invocation): boolean {
     countSize(SIZE_STEPS.cancellation);
-    const isOfAnyCaller = isGuarded(invocation) && Object(given).anyCaller === true;
+    const isOfAnyCaller = takesWaivers(invocation) && Object(given).anyCaller === true;
     const number = numberOfId(isOfAnyCaller ? Object(given).id : given);
     // The service itself has chosen the argument of a scheduled command.
     const isOwnOnly =

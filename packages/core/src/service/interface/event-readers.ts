@@ -2,7 +2,7 @@ import { isWellFormed } from "../../wire/utf8.ts";
 import { checkOptions } from "../values/counted-options.ts";
 import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
-import type { RoleReader } from "./invocation.ts";
+import { type Invocation, isGuarded, type RoleReader, takesWaivers } from "./invocation.ts";
 
 /** The maximum number of readers of one event. */
 const READERS_MAX = 256;
@@ -17,16 +17,16 @@ const KEY = /^[0-9a-f]{64}$/i;
 export function readersOf(
   options: unknown,
   declared: readonly string[] | undefined,
-  isGuarded: boolean,
+  invocation: Invocation,
 ): (string | RoleReader)[] | undefined {
   if (options === undefined) {
-    if (declared === undefined || !isGuarded) return undefined;
+    if (declared === undefined || !isGuarded(invocation)) return undefined;
     throw new Error(
       `emit: a service with roles says who gets each event: pass { readers: [{ role: ${JSON.stringify(declared[0])} }] } ` +
         "as the third argument, or { anyone: true } for every client",
     );
   }
-  if (isGuarded && Object(options).anyone === true) {
+  if (takesWaivers(invocation) && Object(options).anyone === true) {
     checkOptions(options, { anyone: true }, () => new Error("emit: anyone must be the only option"));
     return undefined;
   }

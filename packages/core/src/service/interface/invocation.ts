@@ -171,6 +171,14 @@ export function isGuarded(version: Pick<Invocation, "versionLevel"> | undefined)
   return rulesOf({ featureLevel: version?.versionLevel }).guardedCalls;
 }
 
+/**
+ * Whether `emit` takes `anyone` and `cancel` takes `anyCaller`. This follows the cluster's level, because a version
+ * that is edited or tested from its file may be newer than the level at which it counts as having come into force.
+ */
+export function takesWaivers(invocation: Pick<Invocation, "featureLevel">): boolean {
+  return rulesOf(invocation).guardedCalls;
+}
+
 /** The methods for attachments. Throws as {@link cancelThrough}. */
 export function withAttachments(
   invocation: Invocation,
