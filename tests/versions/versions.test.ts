@@ -179,6 +179,7 @@ describe("upgrading", () => {
     await first(db).stock(-1);
     upgrade = inBackground("upgrade", "--program", INSTALLED, ...WHERE);
     await untilSaid(upgrade, "of stock does not fit its schema");
+    expect((await destiny("status", "--json", ...WHERE)).stdout).not.toContain("nails");
     await Promise.all([untilSaid(upgrade, DUPLICATES), first(db).stock(1)]);
     expect(upgrade.stdout).toMatch(EFFECTS);
   });

@@ -111,13 +111,16 @@ export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> 
 
   const clientSeed = options.clientKey === undefined ? undefined : readSubmitterKey(options.clientKey);
   const seeds = options.key?.map(readClientKey);
+  const unfit = new UnfitEntries(survey, options);
   const watching = {
-    ...new UnfitEntries(survey, options).watch(output),
+    ...unfit.watch(output),
     signal: interruption(),
     clientSeed,
     seeds,
   };
-  const epochs = await carryOut(survey, proposal, watching).catch((error) => explain(error, options));
+  const epochs = await carryOut(survey, proposal, watching).catch(async (error) =>
+    explain(await unfit.withCause(error), options),
+  );
   if (proposal.next === null) {
     output.line("the change is cancelled");
     return output.end("cancelled", epochs.length - 1);

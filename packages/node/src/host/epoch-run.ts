@@ -338,6 +338,7 @@ export class EpochRun {
           identity: known.identity,
           reports: {
             unfit: () => services.current?.preparation.unfit ?? [],
+            causes: () => ({ trial: services.trialFailure, switch: services.failure }),
             work: () => ({ ...this.shared.serviceLog?.peaks.record, limits: services.workLimits }),
             founding: known.all[0]?.founding,
           },

@@ -8,7 +8,7 @@ import { type ApprovedChange, encodeChange } from "@destiny/core/wire/members/ch
 import type { Admitted } from "@destiny/core/wire/members/roster";
 import type { Genesis } from "../genesis/genesis.ts";
 import { isHistoryClosed } from "../genesis/history-readers.ts";
-import { TRIAL_FAILED } from "../versions/version-errors.ts";
+import { HIDDEN_CAUSE, TRIAL_FAILED } from "../versions/version-errors.ts";
 import type { EpochRun } from "./epoch-run.ts";
 import { coreStatusOf } from "./run-status.ts";
 
@@ -73,13 +73,12 @@ export function reportOf(
 
 type Causes = Pick<MachineReport, "unready" | "failure">;
 
-/** Anybody can read a report, and the errors of a conversion quote entries. A closed history leaves them to the log. */
+/** Anybody can read a report, and the errors of a conversion quote entries. A closed history leaves them to its readers. */
 export function publicCausesOf(epoch: Pick<Genesis, "history">, { unready, failure }: Causes): Causes {
   if (!isHistoryClosed(epoch)) return { unready, failure };
-  const cause = "the next version has failed on the stored data: the replica's log has the cause";
   return {
-    unready: unready?.startsWith(TRIAL_FAILED) ? TRIAL_FAILED + cause : unready,
-    failure: failure && cause,
+    unready: unready?.startsWith(TRIAL_FAILED) ? TRIAL_FAILED + HIDDEN_CAUSE : unready,
+    failure: failure && HIDDEN_CAUSE,
   };
 }
 

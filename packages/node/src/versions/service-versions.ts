@@ -155,6 +155,11 @@ export class ServiceVersions {
     return this.#conversionFailure;
   }
 
+  /** Why the last trial of the next version has failed; null if none has. */
+  get trialFailure(): string | null {
+    return this.#lastTrial?.failure ?? null;
+  }
+
   /**
    * The service for one `Replica` or one replay of an epoch: in the epoch's version, guarded, and with the
    * access rules. The service that was opened before must no longer be used. Throws

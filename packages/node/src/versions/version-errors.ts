@@ -7,6 +7,9 @@ import type { NamedCode } from "@destiny/runtime/upgrades/approval/prepared-vers
 /** Begins each reason for not being ready that comes from running the next version on the stored data. */
 export const TRIAL_FAILED = "in a trial, ";
 
+/** Stands in a public report for a cause that may quote an entry. */
+export const HIDDEN_CAUSE = "the next version has failed on the stored data: the replica's log has the cause";
+
 /** The error for a program that lacks the code with which a preparation has begun. */
 export function preparedVersionError(next: NamedCode, directory: string): ConfigurationError {
   return new ConfigurationError(

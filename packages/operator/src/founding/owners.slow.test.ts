@@ -113,7 +113,10 @@ test("a gateway's key neither brings a retired client back unnoticed, nor keeps 
   // With external signers, no replica may hold an administrator's key at all.
   const { next } = change([{ type: "add", card: withGatewayKey(b.keys.administrators) }, RETIRE], {
     ...genesis,
-    replicas: genesis.replicas.map((each) => ({ ...each, signer: { ...each.signer, external: undefined } })),
+    replicas: genesis.replicas.map(({ signer: { external: _, ...signer }, ...each }) => ({
+      ...each,
+      signer,
+    })),
   });
   expect(next.administrators?.keys).not.toContain(b.keys.administrators[0]);
 });

@@ -13,6 +13,9 @@ export const PIECE_BYTES = 262_144;
 /** The name under which a replica serves the entries that an upgrade waits for, one a line. */
 export const UNFIT_NAME = "unfit";
 
+/** The names under which a replica serves why the next version has failed in a trial, or at the switch. */
+export const CAUSE_NAMES = { trial: "trial-cause", switch: "switch-cause" } as const;
+
 /** The name under which a replica serves its {@link WorkReport}, as JSON. */
 export const WORK_NAME = "work";
 
@@ -28,6 +31,7 @@ export interface WorkReport extends Partial<PeakRecord> {
 /** What a replica serves besides its files. */
 export interface ServedReports {
   readonly unfit: () => readonly string[];
+  readonly causes: () => Readonly<Record<keyof typeof CAUSE_NAMES, string | null>>;
   readonly work: () => WorkReport;
   readonly founding?: Json | undefined;
 }
@@ -55,6 +59,8 @@ export function versionSource(
       const { name, offset } = decodePieceRequest(question);
       const pieceOf = (text = ""): Uint8Array => Buffer.from(text).subarray(offset, offset + PIECE_BYTES);
       if (name === UNFIT_NAME) return pieceOf(reports?.unfit().join("\n"));
+      if (name === CAUSE_NAMES.trial) return pieceOf(reports?.causes().trial ?? "");
+      if (name === CAUSE_NAMES.switch) return pieceOf(reports?.causes().switch ?? "");
       if (name === WORK_NAME) return pieceOf(JSON.stringify(reports?.work()));
       if (name === FOUNDING_NAME) return pieceOf(JSON.stringify(reports?.founding));
       return readPiece(join(directory, keptFile(name)), offset);
