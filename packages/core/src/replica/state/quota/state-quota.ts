@@ -56,8 +56,8 @@ export type CommandQuota = Pick<
 
 /**
  * Refuses commands that grow the state beyond its quota, their caller's share, their part of the reserve or the
- * room on the disks (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a `Journal`, and undone
- * if they do not fit. A state of pages asks before it commits.
+ * room on the disks (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a
+ * `Journal`, and undone if they do not fit. A state of pages asks before it commits.
  */
 export class StateQuota implements DirectPart {
   readonly part: Part = Part.Quota;
@@ -230,11 +230,13 @@ export class StateQuota implements DirectPart {
     this.#reservedBytes = 0;
     this.#refusal = null;
     if (this.sizes.isPaged) this.sizes.pagedBytes ??= this.sizes.measurePages();
-    this.#wasNearLimit = this.#limits.isNearLimit;
     if (this.sizes.isPaged) return;
-    this.#isNearReserve = this.#mayReachReserve();
-    if (this.#wasNearLimit || this.#isNearReserve || this.#owners !== null)
-      this.#journal = new Journal(this.sizes.serviceEntries, this.#options.hash);
+    const isFar = this.#isBelowReserves(QUOTA_LIMITS.uncheckedRoomBytes, this.sizes.quotaBytes);
+    this.#wasNearLimit = !isFar && this.#limits.isNearLimit;
+    this.#isNearReserve = !isFar && this.#mayReachReserve();
+    if (!(this.#wasNearLimit || this.#isNearReserve || this.#owners !== null)) return;
+    this.#journal = new Journal(this.sizes.serviceEntries, this.#options.hash);
+    if (this.sizes.serviceEntries.onWrite === null) this.#watchWrites(true);
   }
 
   /** Lets the running command exceed the limits as a scheduled one may, so that it can note an erasure. */
@@ -333,9 +335,13 @@ export class StateQuota implements DirectPart {
       this.#owners !== null ||
       this.#hasCharges ||
       (this.sizes.isPaged && this.#reserve !== null);
-    for (const map of [this.sizes.serviceEntries, this.sizes.tree.ordered])
-      map.onWrite = this.isActive ? (key, value) => this.#onWrite(key, value, map) : null;
+    this.#watchWrites(this.#owners !== null || this.#hasCharges);
     if (!this.isActive) this.sizes.pagedBytes = null;
+  }
+
+  #watchWrites(isOn: boolean): void {
+    for (const map of [this.sizes.serviceEntries, this.sizes.tree.ordered])
+      map.onWrite = isOn ? (key, value) => this.#onWrite(key, value, map) : null;
   }
 
   /** Conversions and background steps write without a journal, and are never refused. */
@@ -369,9 +375,8 @@ export class StateQuota implements DirectPart {
   /** Whether a command that begins now can reach a reserve. Far from that, commands run without a journal. */
   #mayReachReserve(): boolean {
     const reserve = this.#reserve;
-    const { uncheckedRoomBytes } = QUOTA_LIMITS;
-    if (reserve === null || this.#isBelowReserves(uncheckedRoomBytes, this.sizes.quotaBytes)) return false;
-    return this.sizes.rooms.some((room) => reserve.takenOf(room, uncheckedRoomBytes) > 0);
+    if (reserve === null) return false;
+    return this.sizes.rooms.some((room) => reserve.takenOf(room, QUOTA_LIMITS.uncheckedRoomBytes) > 0);
   }
 
   /** A quick test for the usual command: after this growth, the state is below the largest reserve of a limit. */
