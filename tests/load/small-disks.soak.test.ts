@@ -18,7 +18,7 @@ const DISK_BYTES = 256 * MIB;
 const PATIENCE = { timeoutMillis: 120_000 };
 const NOISE = randomBytes(2 * MIB);
 
-/** A cluster with the defaults of `destiny init`, so without a quota and with logs that exceed the disks. */
+/** A cluster with the defaults of `destiny init`, whose quota and logs exceed the disks. */
 async function open() {
   const cluster = await TestCluster.make({ replicas: 3, parameters: newClusterParameters(3) });
   onTestFinished(() => cluster.close());

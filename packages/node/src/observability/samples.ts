@@ -144,7 +144,7 @@ const HOST_READINGS: readonly Reading<MetricsSource>[] = [
   ["disk_bytes", "Size of the data folder's file system", ({ disk }) => disk?.totalBytes ?? Number.NaN],
   [
     "disk_room_bytes",
-    "What the state may still take on this disk, above the reserve for logs and checkpoints",
+    "What the state may still take on this disk, beside the free space for logs and checkpoints",
     ({ disk }) => disk?.roomBytes ?? Number.NaN,
   ],
   ["epoch", "Number of the epoch that the replica is in", ({ epoch }) => epoch.number],
