@@ -46,6 +46,7 @@ const v2 = defineService({
       shipments.index("pending").page({ prefix: [carrier], after, limit }),
     ),
   },
+  convertsFrom: 1,
   convertEach: { shipments: inGrams },
   fromPrevious: {
     // `pending` is left out, so an old client that calls it gets OTHER_VERSION.

@@ -21,7 +21,7 @@ import { defineService } from "destiny";
 const common = { name: "counter", initial: () => ({ count: 0 }), queries: { get: (state) => state.count } };
 const commands = { add(state) { state.at = Date.now(); return ++state.count; } };
 export const v1 = defineService({ ...common, commands });
-export default defineService({ ...common, version: 2, previous: v1, fromPrevious: "unchanged", convert(state) { state.count *= 100; }, commands });
+export default defineService({ ...common, version: 2, previous: v1, convertsFrom: 1, fromPrevious: "unchanged", convert(state) { state.count *= 100; }, commands });
 `;
 
 async function succeeds(...args: string[]): Promise<Ran> {

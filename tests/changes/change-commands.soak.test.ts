@@ -160,7 +160,7 @@ function counter(version: string, convert: string): string {
   const text = `
     import { defineService } from ${JSON.stringify(import.meta.resolve("destiny"))};
     const common = { name: "counter", rules: "0.7", initial: () => ({ count: 0 }), commands: { add: (state) => (state.count += 1) } };
-    export default defineService({ ...common, version: "${version}", previous: defineService(common), convert: ${convert} });`;
+    export default defineService({ ...common, version: "${version}", previous: defineService(common), convertsFrom: 1, convert: ${convert} });`;
   writeFileSync(file, text);
   return file;
 }

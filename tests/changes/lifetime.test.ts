@@ -36,6 +36,7 @@ export const v2 = defineService({
   ...common,
   version: 2,
   previous: v1,
+  convertsFrom: 1,
   convert({ prices }) {
     for (const [item, euros] of prices.entries()) prices.set(item, { cents: euros * 100 });
   },

@@ -27,6 +27,7 @@ const v2 = defineService({
   ...common,
   version: 2,
   previous: v1,
+  convertsFrom: 1,
   initial: ({ prices }, founding) => prices.set("first", founding.price),
   convert({ prices }) {
     for (const [item, euros] of prices.entries()) {
@@ -40,6 +41,7 @@ const v2 = defineService({
 const v3 = revertTo(v1, {
   version: 3,
   previous: v2,
+  convertsFrom: 2,
   convert({ prices }) {
     for (const [item, { cents }] of prices.entries()) prices.set(item, cents / 100);
   },

@@ -26,7 +26,7 @@ const common = { name: "weights", collections: { kilos: collection() }, commands
 const v1 = defineService(common);
 `;
 const SECOND =
-  "defineService({ ...common, version: 2, previous: v1, convertEach: { kilos: (text) => JSON.parse(text) } })";
+  "defineService({ ...common, version: 2, previous: v1, convertsFrom: 1, convertEach: { kilos: (text) => JSON.parse(text) } })";
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-mirror-"));
 const pathOf = (name: string): string => join(folder, name);

@@ -39,7 +39,7 @@ test("nothing is copied for a next version that would convert twice", async () =
   const next = samples.at("tasks.next.mjs");
   const conversion = "convertEach: { tasks: (each) => ({ ...each, effort: each.effort * 60 }) }";
   writeFileSync(next, readFileSync(next, "utf8").replace("version: 4,", `$& ${conversion},`));
-  await expectRefusal("converts a second time", args);
+  await expectRefusal("has convertEach.tasks, which could run a second time", args);
   expect(existsSync(samples.at(`migrated/${cluster.name}`))).toBe(false);
 });
 

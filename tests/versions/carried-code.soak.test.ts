@@ -64,7 +64,7 @@ import { withTax } from "tax";
 import { FEE } from "./constants.mjs";
 export default defineService({
   name: "registry", version: ${version}, collections: { fees: collection() },
-  ${version > 1 ? 'fromPrevious: "unchanged",' : ""}
+  ${version > 1 ? `convertsFrom: ${version - 1}, fromPrevious: "unchanged",` : ""}
   ${version === 3 ? "convertEach: { fees: (euros) => euros * 100 }," : ""}
   commands: {
     transfer({ fees }) {

@@ -87,6 +87,11 @@ describe("building", () => {
       code: 1,
       stderr: expect.stringContaining("raise the"),
     });
+    save("app/shop.mjs", shopService(2).replace("convertsFrom: 1,", ""));
+    expect(await destiny("build", SOURCE)).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining("write convertsFrom: 1"),
+    });
     save("app/shop.mjs", shopService(2));
     const built = await succeeds("build", SOURCE);
     expect(built).toMatch(
@@ -274,6 +279,8 @@ describe("destiny up --watch", () => {
     rmSync(fileOf(2));
     up = inBackground("up", "--watch", "--program", SOURCE, ...WHERE);
     await untilSaid(up, "watching the files");
+    const leftOver = shopService(2).replace("version: 2", "version: 3");
+    await edit("app/shop.mjs", leftOver, "for version 1, which would run a second time");
     await edit("app/shop.mjs", shopService(3), "shop 3");
     expect(readFileSync(fileOf(2), "utf8")).toBe(readFileSync(INSTALLED, "utf8"));
     expect(await sell(1)).toBe(56.7);

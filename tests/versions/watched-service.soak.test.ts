@@ -206,7 +206,7 @@ test("a raised version is refused while convert throws, and then converts the da
   const converting = (convert: string): string =>
     serviceWith({
       ...SECOND,
-      exported: `defineService({ ...rules, version: 2, previous: v1, convert: ${convert} })`,
+      exported: `defineService({ ...rules, version: 2, previous: v1, convertsFrom: 1, convert: ${convert} })`,
     });
   await edit("service.ts", converting("(state) => state.missing.member"), "the old code goes on");
   await edit("service.ts", converting("(state) => ({ ...state, limit: state.limit * 2 })"));

@@ -34,6 +34,7 @@ const v2 = defineService({
   name: "shop",
   version: 2,
   previous: v1,
+  convertsFrom: 1,
   initial: () => ({ cents: 0 }),
   convert: ({ euros }) => ({ cents: euros * 100 }),
   events: { paid: event<{ cents: number }>(), closed: event<null>() },

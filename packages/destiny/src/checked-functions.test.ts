@@ -93,6 +93,7 @@ test("after an upgrade, old calls meet the new version's internal commands and s
     name: "scale",
     version: 2,
     previous: scale,
+    convertsFrom: 1,
     initial,
     commands: {
       plan: internal(z.number(), () => "none"),

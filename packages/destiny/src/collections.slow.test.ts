@@ -157,6 +157,7 @@ const centsAfter = (trap: (old: number) => unknown = () => undefined) =>
     name: "shop",
     version: 2,
     previous: euros,
+    convertsFrom: 1,
     collections: { prices },
     convertEach: {
       prices(old, key) {
@@ -298,6 +299,7 @@ describe("convertEach", () => {
     const repaired = revertTo(cents, {
       version: 3,
       previous: cents,
+      convertsFrom: 2,
       repairEach: { prices: (old) => ({ cents: -(old as number) }) },
     });
     const before = await filled(3);
@@ -313,6 +315,7 @@ describe("convertEach", () => {
       const back = revertTo(euros, {
         version: 3,
         previous: cents,
+        convertsFrom: 2,
         convertEach: { prices: (old) => old.cents / 100 },
       });
       const before = await filled(3);
@@ -329,9 +332,9 @@ describe("convertEach", () => {
   test("revertTo needs repairEach for a failed entry that is stored in the form of a version in between", async () => {
     const cents = centsAfter();
     const convertEach = { prices: (old: Price) => failAt([100])(old.cents) ?? old };
-    const third = revertTo(cents, { version: 3, previous: cents, convertEach });
+    const third = revertTo(cents, { version: 3, previous: cents, convertsFrom: 2, convertEach });
     const toEuros = { prices: (old: unknown) => (old as Price).cents / 100 };
-    const back = { version: 4, previous: third, convertEach: toEuros };
+    const back = { version: 4, previous: third, convertsFrom: 3, convertEach: toEuros };
     const before = (await filled(3)).upgrade(cents);
     const tested = unchecked((options) => before.upgrade(third, options));
     expect(() => tested.upgrade(revertTo(euros, back))).toThrow(/give revertTo repairEach.*"0001"/);
@@ -344,6 +347,7 @@ describe("convertEach", () => {
     const back = revertTo(euros, {
       version: 3,
       previous: cents,
+      convertsFrom: 2,
       convertEach: { prices: (old) => old.cents / 100 },
     });
     const tested = (await filled(600)).upgrade(cents, { steps: 1 }).upgrade(back, { steps: 0 });
@@ -356,6 +360,7 @@ describe("convertEach", () => {
     const forgetful = revertTo(euros, {
       version: 2,
       previous: euros,
+      convertsFrom: 1,
       convertEach: { prices: (() => {}) as never },
     });
     expect(() => tested.upgrade(forgetful)).toThrow(
@@ -401,6 +406,7 @@ describe("convertEach", () => {
       name: "shop",
       version: 2,
       previous: euros,
+      convertsFrom: 1,
       collections: { prices },
       convertEach: { prices: (old) => ({ cents: old * 100 }) },
       convert(state, before) {

@@ -256,6 +256,8 @@ interface Reversion<Old, State, Before = unknown, Own extends Signatures = Signa
 const REVERSION_NAMES: OptionNames<Reversion<never, never>> = {
   version: true,
   previous: true,
+  convertsFrom: true,
+  oldSealed: true,
   convert: true,
   fromPrevious: true,
   unversioned: true,

@@ -16,7 +16,12 @@ function define(collections: object, more: object = {}): Free {
 }
 
 function after(previous: Free, collections: object, more: object = {}): Free {
-  return define(collections, { previous, version: Number(previous.version) + 1, ...more });
+  return define(collections, {
+    previous,
+    convertsFrom: previous.version,
+    version: Number(previous.version) + 1,
+    ...more,
+  });
 }
 
 const start = (service: Free): Free => testService(service);

@@ -91,6 +91,7 @@ test("conversions get the declared keys", async () => {
     name: "bills",
     version: 2,
     previous: v1,
+    convertsFrom: 1,
     collections,
     commands: {},
     convertEach: {
@@ -103,6 +104,7 @@ test("conversions get the declared keys", async () => {
   const v3 = revertTo(v1, {
     version: 3,
     previous: v2,
+    convertsFrom: 2,
     convert: ({ days }, before) => days.insert(1, before.lines.sum("fee")),
   });
   const tested = testService(v1);

@@ -26,6 +26,7 @@ function versionOf(
   return defineService({
     name: "meters",
     version,
+    ...(version > 1 && { convertsFrom: version - 1 }),
     ...members,
     collections: {
       rows: collection<Row>()
@@ -160,6 +161,7 @@ test("without fromPrevious, an old call is taken only if its declaration is unch
     defineService({
       name: "shop",
       version,
+      ...(version > 1 && { convertsFrom: version - 1 }),
       ...members,
       initial: () => ({}),
       commands: {

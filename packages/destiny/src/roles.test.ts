@@ -91,6 +91,7 @@ test("an older version's call needs the role of the version in force, which sees
     ...common,
     version: 2,
     previous: first,
+    convertsFrom: 1,
     roles: ["buyer"],
     fromPrevious: { calls: { old: { name: "buy", argument: String } } },
     commands: { buy: command({ role: "buyer", argument: z.string() }, (_state, _, { roles }) => [...roles]) },

@@ -23,7 +23,15 @@ const v1 = defineService({
 });
 
 const v2 = (bids: object, more: object = {}) =>
-  defineService({ name: "tender", version: 2, previous: v1, collections: { bids }, commands: {}, ...more });
+  defineService({
+    name: "tender",
+    version: 2,
+    previous: v1,
+    convertsFrom: 1,
+    collections: { bids },
+    commands: {},
+    ...more,
+  });
 
 test.each([
   [{ price: "1", tags: [] }, "price: Invalid input"],

@@ -52,6 +52,7 @@ test.each([{ convert: mistake }, { convertEach: { plain: mistake } }])(
       name: "buggy",
       version: 2,
       previous: first,
+      convertsFrom: 1,
       collections,
       commands: {},
       ...conversion,

@@ -44,6 +44,7 @@ test("testService gives collections that read by key and index, cannot write, an
     name: "prices",
     version: 2,
     previous: first,
+    convertsFrom: 1,
     collections: { prices: collection<{ cents: number }>() },
     convertEach: { prices: ({ euros }) => ({ cents: euros * 100 }) },
     commands: {},

@@ -20,6 +20,7 @@ const history = defineService({
   name: "counter",
   version: 2,
   previous: counter,
+  convertsFrom: 1,
   initial: () => ({ added: [] as number[] }),
   convert(state) {
     expectTypeOf(state.count).toEqualTypeOf<number>();
@@ -49,6 +50,7 @@ const people = defineService({
   name: "users",
   version: 2,
   previous: users,
+  convertsFrom: 1,
   collections: { users: collection<Person>(), byLast: collection<string>() },
   convert(state, before) {
     expectTypeOf(state.users).toEqualTypeOf<OrderedCollection<Person>>();
@@ -70,6 +72,7 @@ const converting = (convert: (state: { count: number }) => unknown) =>
     name: "counter",
     version: 2,
     previous: counter,
+    convertsFrom: 1,
     initial: () => ({}),
     commands: {},
     convert: convert as () => object,
@@ -89,6 +92,7 @@ test("a conversion may change the state in place, and the conversions of skipped
     name: "counter",
     version: 3,
     previous: history,
+    convertsFrom: 2,
     initial: () => ({ added: [] as number[], title: "" }),
     convert(state) {
       state.title = `${state.added.length} entry`;
@@ -134,6 +138,7 @@ test("convert gets the earlier version's collections first", () => {
     ...common,
     version: 2,
     previous: first,
+    convertsFrom: 1,
     collections: { added: collection(), kept: collection() },
     convert(state) {
       names = Object.keys(state);
@@ -149,6 +154,7 @@ test("a collection that is left out must be empty", async () => {
     version: 2,
     commands: {},
     previous: users,
+    convertsFrom: 1,
     collections: { users: collection<string>() },
     convert: (state) => state.users.set("0", "changed"),
   });
@@ -164,6 +170,7 @@ test("a conversion that touches too many entries fails, also if it catches the e
     version: 2,
     commands: {},
     previous: users,
+    convertsFrom: 1,
     collections: { users: collection<string>() },
     convert(state) {
       try {
@@ -180,6 +187,7 @@ test("revertTo brings back earlier functions as a further version", async () => 
   const again = revertTo(counter, {
     version: 3,
     previous: history,
+    convertsFrom: 2,
     convert: ({ added }) => ({ count: added.reduce((sum, each) => sum + each, 0) }),
   });
   const bad = testService(counter).upgrade(history);
@@ -194,6 +202,7 @@ test("revertTo keeps the collections of the version that is taken back", async (
   const again = revertTo(users, {
     version: 3,
     previous: people,
+    convertsFrom: 2,
     convert(state, before) {
       for (const [id, { first, last }] of before.users.entries()) state.users.set(id, `${last}, ${first}`);
     },
@@ -210,7 +219,7 @@ test("a version that cannot follow its previous one is refused where it is defin
     /all versions have one name/,
   );
   expect(() => defineService({ ...plain, name: "users", version: 2, previous: users })).toThrow(
-    /both have collections/,
+    /must have collections/,
   );
   expect(() => defineService({ ...plain, convert: () => undefined })).toThrow(
     /needs previous.*raise version/,
@@ -232,6 +241,7 @@ test("a conversion that changes a built-in through a stored key fails, and chang
     name: "keys",
     version: 2,
     previous: keys,
+    convertsFrom: 1,
     initial: () => ({}),
     convert: ({ section }) => ({
       look: Object.assign(Reflect.get({ look: {} }, section), { isAdmin: true }),

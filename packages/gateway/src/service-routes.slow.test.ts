@@ -278,6 +278,7 @@ const tenths = defineService({
   name: "counter",
   version: "8 β",
   previous: counter,
+  convertsFrom: 1,
   initial: () => ({ tenths: 0 }),
   refusals: [tooMuch],
   commands: {

@@ -77,7 +77,11 @@ export const CHANGES: Readonly<Record<string, readonly Edit[]>> = {
   "a conversion": [
     ["registry.js", /(const Stored.*)euros/, "$1cents"],
     ["registry.js", "owner, euros });", "owner, cents: 100 * euros });"],
-    ["registry.js", "events:", 'convertEach: { parcels: toStored }, fromPrevious: "unchanged", $&'],
+    [
+      "registry.js",
+      /version: "(\d+)",/,
+      '$& convertsFrom: $1 - 1, convertEach: { parcels: toStored }, fromPrevious: "unchanged",',
+    ],
   ],
 };
 

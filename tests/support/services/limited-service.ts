@@ -26,6 +26,7 @@ export const second = defineService({
   previous: first,
   limits: { work: 1_000 },
   collections: { numbers: collection<number>() },
+  convertsFrom: 1,
   convertEach: { numbers: countTo },
   commands: {},
 });

@@ -32,6 +32,7 @@ export default defineService({
   collections: {
     prices: collection<{ cents: number }>().withIndexes({ ...UNUSED_INDEXES, byCents: ({ cents }) => cents }),
   },
+  convertsFrom: 1,
   convertEach: { prices: (euros) => ({ cents: euros === BAD_PRICE ? Date.now() : euros * 100 }) },
   commands: { delete: ({ prices }, key: string) => prices.delete(key) },
   queries: {

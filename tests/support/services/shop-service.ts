@@ -22,7 +22,7 @@ export function shopService(version: number): string {
     import { FEE } from "./fee.mjs"; // and not require("./unused.cjs")
     const UNIT = ${10 ** (version - 1)};
     export default defineService({
-      name: "shop", version: ${version}, ${isFirst ? "" : CONVERSIONS}
+      name: "shop", version: ${version}, ${isFirst ? "" : `convertsFrom: ${version - 1}, ${CONVERSIONS}`}
       collections: {
         rows: collection().withIndexes({ byN: { key: ({ n }) => n, unique: UNIT > 1 } }).withSums("n"),
         sums: collection(),

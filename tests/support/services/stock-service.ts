@@ -28,5 +28,6 @@ export default defineService({
   previous: unchecked,
   collections: { items: declared },
   commands: { set: ({ items }, count: number) => items.set("nails", { count }) },
+  convertsFrom: 1,
   fromPrevious: "unchanged",
 });

@@ -52,6 +52,7 @@ export const plainNext = defineService({
   rules: "0.7",
   previous: plain,
   initial: () => ({ sum: 0 }),
+  convertsFrom: 1,
   convert: ({ list }) => ({ sum: list.length }),
   commands: {
     add(state) {

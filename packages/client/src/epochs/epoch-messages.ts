@@ -74,6 +74,8 @@ export interface MachineReport {
   readonly sharingGlobals?: readonly string[] | undefined;
   /** The later versions that can come into force only after the feature level is raised. */
   readonly needingRaise?: readonly string[] | undefined;
+  /** The later versions that fail the checks of a new version, each with the reason. */
+  readonly flaws?: readonly { readonly version: string; readonly flaw: string }[] | undefined;
   /**
    * Indexed by replica id: the keys of the signer that has replaced the member's lost signer in this epoch,
    * or null if the member still has the signer that the epoch's description names.

@@ -55,6 +55,8 @@ const report = objectOf({
   effects: optionalVersions,
   sharingGlobals: optionalVersions,
   needingRaise: optionalVersions,
+  flaws: (value) =>
+    value === undefined ? value : listOf(objectOf({ version: sentence, flaw: sentence }))(value),
   signers: listOf(
     orNull(objectOf({ bootEpoch: number, identityKey: text, shareKey: text, shareProof: text })),
   ),

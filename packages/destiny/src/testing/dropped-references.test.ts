@@ -104,6 +104,7 @@ test("an upgrade whose conversion drops a reference warns", async () => {
       name: "plants",
       version: 2,
       previous: plain,
+      convertsFrom: 1,
       convert: empty,
       initial: empty,
       commands: {},

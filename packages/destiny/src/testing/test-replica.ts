@@ -38,7 +38,6 @@ import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
 import { DataCheck } from "@destiny/runtime/conversions/data-check";
 import { flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
 import { listUnfit, type PreparedCode, Preparer } from "@destiny/runtime/conversions/preparer";
-import { warningsOfSealed } from "@destiny/runtime/conversions/sealed-changes";
 import { SavedBuiltIns } from "@destiny/runtime/determinism/built-ins/saved-built-ins";
 import {
   guardStoredFunctions,
@@ -120,9 +119,8 @@ export class TestReplica {
 
   /** Throws a `ConfigurationError` for a service with which a replica would not start. */
   constructor(version: ServiceVersion, { founding, now, names, realm }: TestSetup) {
-    // A built file may hold a version that is in force, from which a test upgrades.
-    if (sourceOf(version) === undefined) refuseFlaw([version]);
-    else this.#parameters.versionLevel = OLDEST_FEATURE_LEVEL;
+    refuseFlaw(version, [version]);
+    this.#parameters.versionLevel = levelOf(version);
     this.clientNames = names;
     this.#now = now;
     this.#founding = founding;
@@ -190,7 +188,7 @@ export class TestReplica {
         `${describeService(next)} does not follow ${describeService(id)}: ${next.inPlace ? `upgrade to version ${next.inPlace.follows.version} first` : "name that version as previous"}`,
       );
     }
-    refuseFlaw(lineOf(next).slice(place));
+    refuseFlaw(given, lineOf(next).slice(place));
     const version = new TestedVersion(next, this.#realm);
     const { service } = version;
     service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL, this.#founding, true);
@@ -212,11 +210,9 @@ export class TestReplica {
     );
     if (failure !== null && pages) this.#service.state.load(pages);
     if (failure !== null) throw withOriginal(new ConfigurationError(failure), this.#thrown);
-    service.state.load(pagesOf(running.service.state));
-    for (const warning of warningsOfSealed(present(lineOf(next)[place], "the running version"), next))
-      process.emitWarning(warning, "DestinyWarning");
+    service.state.load(pagesOf(running.state));
     this.#version = version;
-    this.#parameters.versionLevel = NEWEST_FEATURE_LEVEL;
+    this.#parameters.versionLevel = levelOf(given);
     this.#dropped.watch(service.state);
     this.#guarded(() => this.#dropped.afterUpgrade(next.version, service.state));
   }
@@ -365,8 +361,14 @@ function delayOfRepeat(outcome: Outcome): number | undefined {
   return lacksRoom ? QUOTA_LIMITS.retryMillis : retryMillisOf(outcome);
 }
 
-function refuseFlaw(line: readonly ServiceVersion[]): void {
-  const flaw = flawOfNewVersion(line);
+/** A built file may hold a version that came into force under the last release. */
+function levelOf(given: ServiceVersion): number {
+  return sourceOf(given) === undefined ? NEWEST_FEATURE_LEVEL : OLDEST_FEATURE_LEVEL;
+}
+
+/** A built file has passed the checks of its own release, and cannot change once its version is in force. */
+function refuseFlaw(given: ServiceVersion, line: readonly ServiceVersion[]): void {
+  const flaw = sourceOf(given) === undefined ? flawOfNewVersion(line) : null;
   if (flaw !== null) throw new ConfigurationError(flaw);
 }
 

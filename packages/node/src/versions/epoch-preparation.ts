@@ -1,5 +1,6 @@
 import type { Service } from "@destiny/core/service/interface/service";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import { flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
 import {
   describePreparation,
   listUnfit,
@@ -14,6 +15,7 @@ import type { HostLog } from "@destiny/system/host-log";
 export class EpochPreparation {
   readonly #preparer: Preparer;
   #effects: string[] | undefined;
+  #flaws: { version: string; flaw: string }[] | undefined;
   readonly #log: HostLog;
   readonly #isEditing: boolean;
   /** The serial number of the last change whose unfit entries are in the log. */
@@ -30,6 +32,15 @@ export class EpochPreparation {
   effectsOf(line: readonly ServiceVersion[]): string[] {
     this.#effects ??= describeEffects(line);
     return this.#effects;
+  }
+
+  /** The later versions in such a line that may not come into force, each with the reason. */
+  flawsOf(line: readonly ServiceVersion[]): { version: string; flaw: string }[] {
+    this.#flaws ??= line.flatMap(({ version }, at) => {
+      const flaw = at === 0 ? null : flawOfNewVersion(line.slice(0, at + 1));
+      return flaw === null ? [] : { version, flaw };
+    });
+    return this.#flaws;
   }
 
   /** As `Preparer.step`. */

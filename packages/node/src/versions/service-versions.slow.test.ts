@@ -70,6 +70,7 @@ const v2 = defineService({
   name: "stock",
   version: 2,
   previous: v1,
+  convertsFrom: 1,
   collections: { items: collection<{ count: number }>() },
   founding: {
     "~standard": { version: 1, vendor: "test", validate: () => ({ issues: [{ message: "no" }] }) },
@@ -152,6 +153,7 @@ test("the trial of an endless conversion ends, whether or not the loop reads the
       version: 2,
       commands: {},
       previous: v1,
+      convertsFrom: 1,
       collections: { items: collection<number>() },
       convert({ items }) {
         for (;;) if (reads) items.has("nails");
@@ -171,6 +173,7 @@ test("the trial of a slow conversion is limited by its entries, not by its time"
       version: 2,
       commands: {},
       previous: v1,
+      convertsFrom: 1,
       collections: { items: collection<number>() },
       convert({ items }) {
         for (let at = 0; at < count; at += 1) {
@@ -192,6 +195,7 @@ test("the old version holds a converted snapshot that it cannot read, also after
     ...common,
     version: 2,
     previous: plain,
+    convertsFrom: 1,
     initial: () => new Set<string>(),
     snapshot: (letters: Set<string>) => encodeUtf8([...letters].join("")),
     restore: (bytes) => new Set(decodeUtf8(bytes)),
@@ -313,6 +317,7 @@ function scheduledBefore(fromPrevious: "unchanged" | undefined) {
     name: "stock",
     version: 2,
     previous: v1,
+    convertsFrom: 1,
     ...(fromPrevious && { fromPrevious }),
     collections: { items: collection<number>() },
     commands: { set: () => null },
@@ -337,11 +342,26 @@ test("an upgrade gives a scheduled command without a version the running one", a
   expect(versionOf(schedule.take().command)).toBe("1");
 });
 
+async function atLevel9(number: number, service: ServiceId): Promise<Genesis> {
+  const newest = await epoch(number, service);
+  return { ...newest, parameters: { ...newest.parameters, featureLevel: 9, versionLevel: undefined } };
+}
+
+test("a conversion that names no version comes into force only below level 10, and then stays in force", async () => {
+  const shared = { name: "count", rules: "0.7", initial: () => ({ count: 0 }), commands: {} } as const;
+  const first = defineService(shared);
+  const second = defineService({ ...shared, version: 2, previous: first, convert: (state) => state });
+  const versions = versionsOf(second);
+  versions.open(await atLevel9(0, first));
+  const flaw = expect.stringContaining("write convertsFrom: 1");
+  expect(versions.places.flaws).toEqual([{ version: "2", flaw }]);
+  expect(versions.readiness(await epoch(1, second))).toEqual(flaw);
+  expect(versions.readiness(await atLevel9(1, second))).toBeNull();
+  versions.open(await atLevel9(1, second));
+  expect(versions.readiness(await epoch(2, second))).toBeNull();
+});
+
 test("below level 10, no version without rules comes into force or converts data", async () => {
-  const atLevel9 = async (number: number, service: ServiceId): Promise<Genesis> => {
-    const newest = await epoch(number, service);
-    return { ...newest, parameters: { ...newest.parameters, featureLevel: 9, versionLevel: undefined } };
-  };
   const shared = {
     name: "count",
     initial: () => ({ count: 0 }),
@@ -349,8 +369,8 @@ test("below level 10, no version without rules comes into force or converts data
     fromPrevious: "unchanged",
   } as const;
   const first = defineService({ name: "count", rules: "0.7", initial: shared.initial, commands: {} });
-  const unnamed = defineService({ ...shared, version: 2, previous: first });
-  const last = defineService({ ...shared, version: 3, rules: "0.7", previous: unnamed });
+  const unnamed = defineService({ ...shared, version: 2, previous: first, convertsFrom: 1 });
+  const last = defineService({ ...shared, version: 3, rules: "0.7", previous: unnamed, convertsFrom: 2 });
   const versions = versionsOf(last);
   versions.open(await atLevel9(0, first));
   expect(versions.places.needingRaise).toEqual(["2", "3"]);

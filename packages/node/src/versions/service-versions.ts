@@ -1,9 +1,9 @@
+import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/key-value/key-value";
-import { versionLevelOf } from "@destiny/core/parameters";
 import type { Conversion } from "@destiny/core/replica/state/members/epoch-state";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
@@ -11,10 +11,11 @@ import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
+import type { Entries } from "@destiny/core/state-tree/entries";
 import type { Change } from "@destiny/core/wire/members/change";
 import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
 import { DataCheck } from "@destiny/runtime/conversions/data-check";
-import { flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
+import { checksVersion, flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
 import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
 import { type ForeseenPlaces, foreseePlaces } from "@destiny/runtime/execution/foreseen-places";
 import { guardForGenesis } from "@destiny/runtime/execution/guard-service";
@@ -64,12 +65,6 @@ interface OpenEpoch {
   readonly state: PagedState;
   readonly made: Service;
   readonly preparation: EpochPreparation;
-}
-
-/** Why the last version of `line`, which begins with the running one, may not come into force in the epoch `next`. */
-function flawOfLine(line: readonly ServiceVersion[], next: Genesis): string | null {
-  const { checkedVersions } = rulesOf({ featureLevel: versionLevelOf(parametersOf(next)) });
-  return checkedVersions ? flawOfNewVersion(line) : null;
 }
 
 /** Opens the service of each epoch of one process, and takes it to the next version (docs/versions.md). */
@@ -125,16 +120,18 @@ export class ServiceVersions {
   }
 
   /** Where the running version and the later ones would run after an upgrade, and what that upgrade would do. */
-  get places(): ForeseenPlaces & { readonly effects?: string[]; readonly needingRaise?: string[] } {
+  get places(): ForeseenPlaces & Pick<MachineReport, "effects" | "needingRaise" | "flaws"> {
     const open = this.#runningEpoch;
     if (open === null) return { outsideRealm: [] };
     const line = this.#own.line.slice(open.place);
     const effects = line.length > 1 && { effects: open.preparation.effectsOf(line) };
     const later = line.slice(1);
+    const flaws = open.preparation.flawsOf(line);
     const needingRaise = versionsNeedingRaise(later, open.genesis);
     return {
       ...foreseePlaces([open.version, ...later]),
       ...effects,
+      ...(flaws.length > 0 && { flaws }),
       ...(needingRaise.length > 0 && { needingRaise }),
     };
   }
@@ -221,7 +218,8 @@ export class ServiceVersions {
       );
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
-    const flaw = flawOfNextRules(edit.code.line, next) ?? flawOfLine(edit.versions, next);
+    const flaw =
+      flawOfNextRules(edit.code.line, next) ?? (checksVersion(next) ? flawOfNewVersion(edit.versions) : null);
     if (flaw !== null) return EDIT_REFUSED + flaw;
     return edit.tryOn(running.convertible, scheduled, this.dataCheck);
   }
@@ -239,7 +237,15 @@ export class ServiceVersions {
   #flawOfRules(next: Genesis): string | null {
     const place = this.#own.indexOf(next);
     const first = this.#runningEpoch === null ? place : this.#own.indexOf(this.#runningEpoch.genesis) + 1;
-    return flawOfNextRules(this.#own.line.slice(first, place + 1), next);
+    const isChecked =
+      this.#runningEpoch !== null &&
+      first > 0 &&
+      first <= place &&
+      rulesOf(parametersOf(next)).checkedVersions;
+    return (
+      flawOfNextRules(this.#own.line.slice(first, place + 1), next) ??
+      (isChecked ? flawOfNewVersion(this.#own.line.slice(first - 1, place + 1)) : null)
+    );
   }
 
   #readinessOfProgram(
@@ -259,10 +265,7 @@ export class ServiceVersions {
     if (running !== null && place < running.place) return this.#own.downgradeReason(place, running.place);
     const refusal = this.#refusalOfLevel(place, next);
     if (refusal !== null || running === null || place === running.place) return refusal;
-    return (
-      flawOfLine(this.#own.line.slice(running.place, place + 1), next) ??
-      this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled))
-    );
+    return this.#runTrial(running, place, () => this.#prepareUpgrade(running, next, scheduled));
   }
 
   /**
@@ -270,10 +273,15 @@ export class ServiceVersions {
    * data. Passed to the core as `ReplicaOptions.convert`. Throws {@link ConfigurationError} if the
    * program lacks that version or is not the approved one, or the version is older than the running one.
    */
-  readonly convert = ({ description, serial }: Change, scheduled?: PendingCommands): Conversion => {
+  readonly convert = (
+    { description, serial }: Change,
+    scheduled?: PendingCommands,
+    entries?: Entries,
+  ): Conversion => {
     const running = present(this.#runningEpoch ?? undefined, "an open epoch");
     const next = (this.#options.readNext ?? decodeDescription)(description, running.genesis);
     this.checkPrepared(next);
+    running.convertible.treeEntries = entries;
     const passed = this.isEdit(running.genesis, next) ? undefined : this.#passedVersions(running, next);
     this.#conversionFailure = null;
     if (passed !== undefined && passed.length <= 1) return true;

@@ -1,4 +1,6 @@
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { checksVersion } from "@destiny/runtime/conversions/new-version";
 import { ChangeError } from "./change-error.ts";
 import type { Survey } from "./survey.ts";
 
@@ -39,6 +41,23 @@ export function checkNeedsNoRaise(
   throw new ChangeError(
     `version ${version}, or a version that it skips, names no rules, which needs a higher feature level: first run destiny upgrade without a version`,
   );
+}
+
+/** Throws {@link ChangeError} if f + 1 members give the same reason why the version of `next` may not come into force. */
+export function checkHasNoFlaw(
+  { programs = [], current }: Pick<Survey, "programs" | "current">,
+  next: Genesis,
+): void {
+  if (!checksVersion(next)) return;
+  const reasons = programs.flatMap(
+    ({ flaws }) => flaws?.find(({ version }) => version === next.service?.version)?.flaw ?? [],
+  );
+  const { oneCorrect } = faultsOfGenesis(current);
+  const agreed = reasons.find((one) => reasons.filter((other) => other === one).length >= oneCorrect);
+  if (agreed !== undefined)
+    throw new ChangeError(
+      `${agreed}. Then run destiny build with --replace, and restart the replicas with that file`,
+    );
 }
 
 /**

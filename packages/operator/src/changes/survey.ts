@@ -56,7 +56,7 @@ export interface Survey extends Basis {
   /** The programs of the members that answer. */
   readonly programs?: readonly (Pick<
     MachineReport,
-    "services" | "loadedDigest" | "effects" | "outsideRealm" | "sharingGlobals" | "needingRaise"
+    "services" | "loadedDigest" | "effects" | "outsideRealm" | "sharingGlobals" | "needingRaise" | "flaws"
   > & { readonly member: number })[];
 }
 

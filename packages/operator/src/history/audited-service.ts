@@ -76,9 +76,9 @@ export function loadAuditedServices(options: AuditedCodeOptions): AuditedService
       if (running && keptNameOf(running) === keptNameOf(next)) return false;
       return programs.doubtOf(next) !== null;
     },
-    convert(change, scheduled) {
+    convert(change, ...parts) {
       next = readNextEpoch(change.description, present(running, "an open epoch"));
-      return present(versions, "an open epoch").convert(change, scheduled);
+      return present(versions, "an open epoch").convert(change, ...parts);
     },
     doubt() {
       if (running && next && isEdit(running, next)) return EDITED;

@@ -225,8 +225,8 @@ export class EpochReplay {
     const { epochs, services, isPartitioned } = this.#options;
     const { options, epoch } = openEpoch(services, epochs.at(this.#epoch), after);
     // No replica keeps a version whose conversion has failed. Such a change has left the data as it was.
-    const convert: ReplayOptions["convert"] = (change, scheduled) =>
-      !(this.#epochGoesOn() && services.lacks?.(change)) && services.convert(change, scheduled);
+    const convert: ReplayOptions["convert"] = (change, ...parts) =>
+      !(this.#epochGoesOn() && services.lacks?.(change)) && services.convert(change, ...parts);
     const onCall: ReplayOptions["onCall"] = (run) => {
       const call = this.#effects?.take(run);
       refuseAfterOverflow();

@@ -42,10 +42,9 @@ export async function prepareNext(bridge: Bridge, sources: NextSources): Promise
     throw new ConfigurationError(`${next} does not exist: give --next the next version's module`);
   if (!isVersionFile(next)) await keepRunningVersion(bridge, sources);
   const file = (await build(bridge, next, "next.json", sources)) ?? next;
-  const { versions, repeatedConversion } = await readProgramFacts(file).catch((error: Error) => {
+  const { versions, conversions } = await readProgramFacts(file).catch((error: Error) => {
     throw new ConfigurationError(`this version of Destiny cannot load ${next}: ${error.message}`);
   });
-  if (repeatedConversion !== undefined) throw new ConfigurationError(`in ${next}, ${repeatedConversion}`);
 
   const { name, version, rules } = present(versions.at(-1), "a program has a version");
   const at = versions.findIndex((each) => each.name === running?.name && each.version === running?.version);
@@ -57,6 +56,11 @@ export async function prepareNext(bridge: Bridge, sources: NextSources): Promise
     throw new ConfigurationError(
       `${next} has version ${version} of "${name}", which does not follow the running version${running ? ` ${running.version}` : ""}: ` +
         "raise version to the next whole number, or name the running version as previous",
+    );
+  // The bridge knows no `convertsFrom`, so it cannot tell a new conversion from one that is left over.
+  if (conversions.length > 0)
+    throw new ConfigurationError(
+      `${next} has ${conversions.join(", ")}, which could run a second time: delete that, and convert in a version after the migration`,
     );
   const service = { name, version };
   return { service, file, projectFile: file === next ? undefined : projectFileOf(service, next, file) };

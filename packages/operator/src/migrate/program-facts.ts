@@ -12,8 +12,8 @@ const CHILD = new URL("../../dist/migrate/program-main.js", import.meta.url);
 export interface ProgramFacts {
   /** The oldest first. */
   readonly versions: readonly VersionRules[];
-  /** Which conversion a version file has kept from the version before, as a sentence. */
-  readonly repeatedConversion?: string | undefined;
+  /** The members with which the newest version converts data, calls or events. */
+  readonly conversions: readonly string[];
 }
 
 /** The message of the child process. */

@@ -41,7 +41,8 @@ export class MirrorReplay {
     this.#unsaved = start && { ...start, end: nodes.end };
     const observer: ReplayObserver = {
       onEpoch: (epoch) => {
-        this.#state = new MirroredState(epoch);
+        const newest = parts.epochs.all.at(-1)?.service;
+        this.#state = new MirroredState(epoch, newest?.version !== epoch.genesis.service?.version);
       },
       onCall: (call) => this.#changes.add(call, present(this.#state, "an open epoch")),
       onCheckpoint: (checkpoint) => {

@@ -22,9 +22,12 @@ export class MirroredState {
   readonly epoch: ReplayedEpoch;
   readonly tables: ReadonlyMap<string, CollectionTable>;
 
-  /** @throws ConfigurationError if the service has no collections */
-  constructor(epoch: ReplayedEpoch) {
+  readonly #mayGetCollections: boolean;
+
+  /** @throws ConfigurationError if the service has no collections, unless a later version may have moved its state into some */
+  constructor(epoch: ReplayedEpoch, hasLaterVersion = false) {
     this.epoch = epoch;
+    this.#mayGetCollections = hasLaterVersion;
     const views = this.#views();
     const tableOf = (name: string, { keyType, schema }: CollectionView) =>
       new CollectionTable(name, [...views.keys()], {
@@ -51,8 +54,9 @@ export class MirroredState {
   #views(): ReadonlyMap<string, CollectionView> {
     const view = this.epoch.view();
     if (view?.form === "collections") return view.collections;
+    if (this.#mayGetCollections) return new Map();
     throw new ConfigurationError(
-      "a mirror has a table for each collection, and this cluster's service declares no collections",
+      "a mirror has a table for each collection, and this cluster's service declares no collections: move its state into collections with an upgrade",
     );
   }
 }

@@ -1,10 +1,8 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { warningOfRepeatedConversion } from "../conversions/repeated-conversions.ts";
 import { flawOfEncoding } from "../loading/source-encoding.ts";
 import type { ModuleSource } from "../placement/module-sources.ts";
 import { placeOf } from "../placement/placement.ts";
 import { isInstance, type Program } from "../program/program.ts";
-import { splitProgram } from "../program/version-file/succession.ts";
 import { usedTranslations } from "../realm/translations.ts";
 import { flawOfPlace } from "./placed-service.ts";
 
@@ -16,8 +14,7 @@ export function checkForFounding(program: Program, modules: ModuleSource): strin
   const flaw = isInstance(program) ? null : flawOfPlace(program);
   if (flaw !== null) throw new ConfigurationError(flaw);
   try {
-    const isInPlace = !isInstance(program) && splitProgram(modules()).previous !== undefined;
-    return flawOfEncoding(modules()) ?? (isInPlace ? warningOfRepeatedConversion(program) : undefined);
+    return flawOfEncoding(modules());
   } catch {
     // The modules of a program that cannot run twice are not known. Such a program runs outside the realm.
     return undefined;

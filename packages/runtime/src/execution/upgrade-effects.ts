@@ -7,7 +7,7 @@ import { routeOf, unchangedSince } from "@destiny/core/service/versions/routes";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { collectionsOf } from "../conversions/data-check.ts";
 import { preparesLine } from "../conversions/preparer.ts";
-import { uncomparedSealed, warningsOfSealed } from "../conversions/sealed-changes.ts";
+import { describeOldSealed } from "../conversions/sealed-changes.ts";
 import { sourceOf } from "../placement/module-sources.ts";
 import { needsRealm } from "../placement/placement.ts";
 
@@ -21,10 +21,9 @@ export function describeEffects(line: readonly ServiceVersion[]): string[] {
   const conversions = line.slice(1).flatMap(conversionsOf);
   return [
     ...(conversions.length > 0 ? conversions : ["converts no data"]),
-    ...indexesOf(first, last, preparesLine(line)),
+    ...indexesOf(first, last, line),
     ...clientsOf(first.contract, next),
-    ...warningsOfSealed(first, last).map((warning) => `warning: ${warning}`),
-    ...listing("cannot compare these contents, as they have no JSON Schema", uncomparedSealed(last)),
+    ...line.slice(1).flatMap(describeOldSealed),
   ];
 }
 
@@ -44,6 +43,10 @@ function conversionsOf(version: ServiceVersion): string[] {
   const names = [...collectionsOf(version)]
     .filter(([, { conversions }]) => conversions.get(version.version)?.convert)
     .map(([name]) => name);
+  if (version.previous?.succession?.form.kind !== version.succession?.form.kind)
+    return [
+      `moves the state into collections with convert of version ${version.version}; calls wait meanwhile`,
+    ];
   return [
     ...(version.succession?.convert
       ? [`converts the data at the switch, with convert of version ${version.version}`]
@@ -52,12 +55,13 @@ function conversionsOf(version: ServiceVersion): string[] {
   ];
 }
 
-function indexesOf(first: ServiceVersion, last: ServiceVersion, isPrepared: boolean): string[] {
+function indexesOf(first: ServiceVersion, last: ServiceVersion, line: readonly ServiceVersion[]): string[] {
   const namesIn = (version: ServiceVersion): string[] =>
     [...collectionsOf(version)].flatMap((each) => lookupsOf(...each));
   const before = namesIn(first);
   const after = namesIn(last);
-  const [builds, keeps] = isPrepared
+  if (line.at(-2)?.succession?.form.kind === "snapshot") return listing("builds at the switch", after);
+  const [builds, keeps] = preparesLine(line)
     ? [
         "builds before the switch",
         "keeps, or builds before the switch if a stored entry gets another key or amount",

@@ -2,6 +2,7 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { parametersOf } from "@destiny/node/genesis/genesis";
 import {
+  checkHasNoFlaw,
   checkNeedsNoRaise,
   isReportedOutside,
   isReportedSharing,
@@ -77,6 +78,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
         : isReportedSharing(survey, service?.version),
     } as const;
     const next = upgraded(survey.current, intent);
+    checkHasNoFlaw(survey, next);
     for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
     for (const line of await forecastWork(survey, next, options)) note(line);
     return intent;

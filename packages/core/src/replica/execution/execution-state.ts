@@ -7,6 +7,7 @@ import type { BackgroundWork } from "../../service/interface/background-work.ts"
 import type { PendingCommands } from "../../service/interface/pending-commands.ts";
 import type { PagedState } from "../../service/interface/service.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
+import type { Entries } from "../../state-tree/entries.ts";
 import { traitsOf } from "../../traits/traits-of.ts";
 import type { Change } from "../../wire/members/change.ts";
 import type { ReadSource } from "../base/read-source.ts";
@@ -50,9 +51,11 @@ export interface ExecutionStateOptions
     Pick<EpochStateOptions, "epoch" | "clientChangeOf"> {
   /**
    * As in {@link EpochStateOptions}. The function also gets the scheduled commands, which the next version
-   * must be able to run.
+   * must be able to run, and the entries of the tree into which a state of pages can move.
    */
-  readonly convert?: ((change: Change, scheduled?: PendingCommands) => Conversion) | undefined;
+  readonly convert?:
+    | ((change: Change, scheduled?: PendingCommands, entries?: Entries) => Conversion)
+    | undefined;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
   /**
@@ -139,7 +142,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const { clients, keys, events, shares } = retainedPartsOf(options, () => quota);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
-  const epoch: EpochState = epochStateOf(options, members, () => time);
+  const epoch: EpochState = epochStateOf(options, members, () => ({ time, quota }));
   // After the end of an epoch, the service's state may be that of the next version.
   const background = (): BackgroundWork | undefined =>
     epoch.hasEnded ? undefined : service.state.background;
@@ -245,7 +248,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
 function epochStateOf(
   { epoch, hostKeys, hash, clientChangeOf, convert, service }: ExecutionStateOptions,
   members: Membership,
-  timeOf: () => AgreedTime,
+  partsOf: () => Pick<ExecutionState, "time" | "quota">,
 ): EpochState {
   return new EpochState({
     epoch,
@@ -253,7 +256,10 @@ function epochStateOf(
     hash,
     members,
     clientChangeOf,
-    convert: (change: Change): Conversion => convert?.(change, timeOf().pendingCommands) ?? true,
+    convert(change: Change): Conversion {
+      const { time, quota } = partsOf();
+      return convert?.(change, time.pendingCommands, quota.sizes.serviceEntries) ?? true;
+    },
     abandonPreparation: () => service.state.background?.preparation.abandon(),
   });
 }

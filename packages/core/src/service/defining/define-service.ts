@@ -36,6 +36,7 @@ import { contractAfter, inPlaceOf, withoutConversions } from "../versions/in-pla
 import { withReversions } from "../versions/reversion.ts";
 import { unchangedSince } from "../versions/routes.ts";
 import { sealedShapesOf } from "../versions/sealed-shapes.ts";
+import { transitionOf } from "../versions/transition.ts";
 import { checkSuccession, type ServiceVersion } from "../versions/versions.ts";
 import { type AccessKeys, attachmentQueries, type NamingAccess } from "./attachment-access.ts";
 import type { AnyDefinition, CollectionsDefinition, Holding, ServiceDefinition } from "./definition.ts";
@@ -49,6 +50,8 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   name: true,
   version: true,
   previous: true,
+  convertsFrom: true,
+  oldSealed: true,
   founding: true,
   initial: true,
   collections: true,
@@ -149,8 +152,9 @@ export function buildService(
   checkOptionNames({ ...definition }, MEMBER_NAMES, (message) => new TypeError(`defineService: ${message}`));
   checkRulesName(definition);
   const inPlace = namesEarlierRules(definition) ? undefined : inPlaceOf(definition, define);
-  if (inPlace === undefined) return serviceOf(definition, sameAs);
-  return { ...serviceOf(withoutConversions(definition), undefined, inPlace.follows), inPlace };
+  const transition = transitionOf(definition);
+  if (inPlace === undefined) return { ...serviceOf(definition, sameAs), transition };
+  return { ...serviceOf(withoutConversions(definition), undefined, inPlace.follows), inPlace, transition };
 }
 
 function serviceOf(
@@ -258,7 +262,7 @@ function eventsOf({ name, events = {} }: AnyDefinition): Map<string, StandardSch
 function storedFormOf(definition: AnyDefinition, sameAs: Contract | undefined): StoredForm {
   if ("collections" in definition) {
     const before = definition.previous?.succession?.form;
-    const declared = layoutRulesOf(definition, before?.kind === "collections" ? rulesIn(before) : undefined);
+    const declared = layoutRulesOf(definition, before && rulesIn(before));
     const rules = sameAs === undefined ? declared : withReversions(declared, definition, sameAs.version);
     return { kind: "collections", names: [...rules.keys()], rules };
   }

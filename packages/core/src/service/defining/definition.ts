@@ -127,7 +127,11 @@ export type ConvertState<Old, State> = (
 
 /** The conversion of collections. */
 export type ConvertCollections<Old, State> = (
-  state: State & Omit<Old, keyof State>,
+  state: State & {
+    [Name in Exclude<keyof Old, keyof State> as Old[Name] extends { page(): unknown }
+      ? Name
+      : never]: Old[Name];
+  },
   before: Earlier<Old>,
 ) => void;
 
@@ -164,7 +168,8 @@ export interface CollectionsDefinition<
   /**
    * Turns the data of `previous` into this version's, once, at the upgrade. `state` has the collections of
    * both versions, and one that this version lacks must be empty afterwards. `before` shows the data as it
-   * was before the conversion. For large data, use `convertEach`.
+   * was before the conversion. For large data, use `convertEach`. After a version without collections, `before` is
+   * that version's state, of any size, and the function copies it into the empty collections.
    */
   readonly convert?: NoInfer<ConvertCollections<Old, Collections<Kinds>>>;
   /**

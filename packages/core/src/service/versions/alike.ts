@@ -44,7 +44,7 @@ export function matchContracts(
 }
 
 /** A schema as a text, on which annotations and the order of members have no effect. */
-export function textOf(schema: StandardSchema | undefined, side: "input" | "output"): string {
+function textOf(schema: StandardSchema | undefined, side: "input" | "output"): string {
   const compare = (one: string, other: string): number => (one < other ? -1 : 1);
   return JSON.stringify((schema && jsonSchemaOf(schema, side)) ?? null, (key, value: unknown) => {
     if (typeof value === "string" && ANNOTATIONS.includes(key)) return undefined;

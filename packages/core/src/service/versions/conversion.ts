@@ -24,12 +24,22 @@ const CONVERSION_LIMITS = {
    * and written as a whole.
    */
   bytesMax: 16_777_216,
+  /** A move into collections may also touch one entry for each byte of the old state, and write this many bytes for each. */
+  movedGrowth: 16,
+  /** The most entries of a move, which holds them in memory. */
+  movedEntriesMax: 8_000_000,
 };
 
 const UNBUILT_ADVICE =
   "that work begins only after convert, so use size, keys or convertEach, or leave this convert to the next version";
 const LARGE_DATA_ADVICE =
   "keep large data in collections, and convert it with convertEach, which has no such limit";
+const MOVE_ADVICE = "copy only the old data, and leave indexes and new members to the next version";
+const USUAL_LIMITS = {
+  entriesMax: CONVERSION_LIMITS.entriesMax,
+  bytesMax: CONVERSION_LIMITS.bytesMax,
+  advice: LARGE_DATA_ADVICE as string,
+};
 
 /** The function `convert` of a service's definition. Only a conversion of collections gets `before`. */
 export type Convert = (state: never, before: never) => unknown;
@@ -121,6 +131,7 @@ export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrad
  */
 export class PendingEntries implements EntryMap {
   readonly #saved: EntryMap;
+  readonly #limits: typeof USUAL_LIMITS;
   readonly #buffer = new BufferedWrites({
     get: (name) => this.#read(name),
     names: (range) => this.#readRange(range.from + range.to, () => this.#saved.names(range)),
@@ -135,8 +146,18 @@ export class PendingEntries implements EntryMap {
    */
   #failure: { readonly error: unknown } | null = null;
 
-  constructor(saved: EntryMap) {
+  /** `movedBytes` is the size of a state that moves into collections. */
+  constructor(saved: EntryMap, movedBytes?: number) {
+    const { entriesMax, bytesMax, movedGrowth, movedEntriesMax } = CONVERSION_LIMITS;
     this.#saved = saved;
+    this.#limits =
+      movedBytes === undefined
+        ? USUAL_LIMITS
+        : {
+            entriesMax: Math.min(movedEntriesMax, entriesMax + movedBytes),
+            bytesMax: bytesMax + movedGrowth * movedBytes,
+            advice: MOVE_ADVICE,
+          };
   }
 
   get(name: string): Uint8Array | undefined {
@@ -163,7 +184,7 @@ export class PendingEntries implements EntryMap {
     return this.#runRecordingFailure(() => {
       const value = this.#saved.get(name);
       if (this.#touch(name)) this.#bytesRead += value?.length ?? 0;
-      checkSize(this.#bytesRead, "read");
+      checkSize(this.#bytesRead, "read", this.#limits);
       return value;
     });
   }
@@ -186,10 +207,10 @@ export class PendingEntries implements EntryMap {
     return this.#buffer.writes;
   }
 
-  commit(): void {
+  commit(target: EntryMap = this.#saved): void {
     for (const [name, value] of this.#buffer.writes) {
-      if (value === null) this.#saved.delete(name);
-      else this.#saved.put(name, value);
+      if (value === null) target.delete(name);
+      else target.put(name, value);
     }
   }
 
@@ -197,7 +218,7 @@ export class PendingEntries implements EntryMap {
     this.#runRecordingFailure(() => {
       this.#touch(name);
       this.#bytesWritten += value?.length ?? 0;
-      checkSize(this.#bytesWritten, "write");
+      checkSize(this.#bytesWritten, "write", this.#limits);
       this.#buffer.set(name, value);
     });
   }
@@ -205,9 +226,9 @@ export class PendingEntries implements EntryMap {
   /** Returns whether the entry is touched for the first time. */
   #touch(name: string): boolean {
     if (this.#touchedEntries.has(name)) return false;
-    const { entriesMax } = CONVERSION_LIMITS;
+    const { entriesMax, advice } = this.#limits;
     if (this.#touchedEntries.add(name).size <= entriesMax) return true;
-    throw new Error(`a conversion may touch ${entriesMax} entries of collections: ${LARGE_DATA_ADVICE}`);
+    throw new Error(`a conversion may touch ${entriesMax} entries of collections: ${advice}`);
   }
 
   #runRecordingFailure<Result>(run: () => Result): Result {
@@ -221,7 +242,6 @@ export class PendingEntries implements EntryMap {
   }
 }
 
-function checkSize(bytes: number, verb: "read" | "write"): void {
-  const { bytesMax } = CONVERSION_LIMITS;
-  if (bytes > bytesMax) throw new Error(`a conversion may ${verb} ${bytesMax} bytes: ${LARGE_DATA_ADVICE}`);
+function checkSize(bytes: number, verb: "read" | "write", { bytesMax, advice } = USUAL_LIMITS): void {
+  if (bytes > bytesMax) throw new Error(`a conversion may ${verb} ${bytesMax} bytes: ${advice}`);
 }

@@ -1,15 +1,17 @@
 import { invariant, present } from "../../kernel/invariant.ts";
+import type { Entries } from "../../state-tree/entries.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { refuseEarlierRules } from "../interface/rules-name.ts";
 import type { PagedState, Service } from "../interface/service.ts";
 import { withState } from "../interface/with-state.ts";
 import { BufferedWrites, bufferedMap } from "../storage/buffered-writes.ts";
-import type { CollectionMap } from "../storage/collection-map.ts";
+import { CollectionMap } from "../storage/collection-map.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
 import { joinPages, SnapshotPages } from "../storage/snapshot-pages.ts";
 import { convertCollections, convertSnapshot, PendingEntries, rulesIn } from "./conversion.ts";
 import { entryInspector } from "./entry-inspector.ts";
 import { nextCollections } from "./next-version.ts";
+import { moveIntoCollections } from "./plain-to-collections.ts";
 import { flawOfCommand } from "./scheduled-commands.ts";
 import type { ServiceVersion, Succession } from "./versions.ts";
 
@@ -18,9 +20,9 @@ export type StoreRead = <Value>(read: () => Value, name: string) => Value;
 
 /**
  * Runs the part of a conversion that has a user's code, and may end an endless loop by throwing. An attempt
- * that has read stored entries may be abandoned and repeated.
+ * that has read stored entries may be abandoned and repeated. `bytes` is the size of a state that the attempt reads whole.
  */
-export type Supervisor = <Result>(attempt: (read: StoreRead) => Result) => Result;
+export type Supervisor = <Result>(attempt: (read: StoreRead) => Result, bytes?: number) => Result;
 
 const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
 
@@ -28,6 +30,7 @@ const UNSUPERVISED: Supervisor = (attempt) => attempt((read) => read());
 export interface Converters {
   readonly convertCollections: typeof convertCollections;
   readonly convertSnapshot: typeof convertSnapshot;
+  readonly moveIntoCollections: typeof moveIntoCollections;
   readonly entryInspector: typeof entryInspector;
   readonly nextCollections: typeof nextCollections;
   readonly flawOfCommand: typeof flawOfCommand;
@@ -48,6 +51,7 @@ export interface Trial {
 export const OWN_CONVERTERS: Converters = {
   convertCollections,
   convertSnapshot,
+  moveIntoCollections,
   entryInspector,
   flawOfCommand,
   nextCollections,
@@ -78,6 +82,10 @@ export class Convertible {
    * state.
    */
   #converted: PagedState | null = null;
+  /** The collections after a move into them. The state of pages is then empty. */
+  #moved: CollectionMap | undefined;
+  /** The part of the replica's tree that a move fills. Without it, the collections stay in memory. */
+  treeEntries: Entries | undefined;
 
   /** Only with `isEditable` may {@link follow} add a version. */
   constructor(service: Service, line: readonly ServiceVersion[], isEditable = false) {
@@ -92,6 +100,11 @@ export class Convertible {
     this.#versions = line;
     this.#converters = converters;
     this.#writes = new Map();
+  }
+
+  /** The state that the next version loads after a conversion. */
+  get state(): PagedState {
+    return this.#moved ?? this.service.state;
   }
 
   /** The outcome of {@link prepare} since the last {@link follow}. */
@@ -129,12 +142,27 @@ export class Convertible {
       return () => entries.commit();
     }
     const pages = pagesOf(this.#runningState);
-    const converted = heldSnapshot(convertSnapshots(joinPages(pages), steps, supervise));
+    const bytes = convertSnapshots(joinPages(pages), steps, supervise);
+    if (steps.at(-1)?.form.kind === "collections") {
+      const entries = supervise(
+        (read) => prepareCollections(new CollectionMap(), steps, read, bytes),
+        bytes.length,
+      );
+      return () => this.#commitMove(entries);
+    }
+    const converted = heldSnapshot(bytes);
     // A trial load, which throws if the new version cannot read the converted state.
     line.at(-1)?.create().state.load(pagesOf(converted));
     return () => {
       this.#converted = converted;
     };
+  }
+
+  #commitMove(entries: PendingEntries): void {
+    this.#moved = new CollectionMap();
+    if (this.treeEntries !== undefined) this.#moved.moveInto(this.treeEntries);
+    entries.commit(this.#moved);
+    this.#converted = heldSnapshot(new Uint8Array(0));
   }
 
   #wrapForConversion(service: Service): Service {
@@ -164,7 +192,8 @@ export class Convertible {
       this.#runningState.load(pages);
       this.#converted = null;
     } catch (error) {
-      if (!this.#versions.slice(1).some((later) => canLoad(later, pages))) throw error;
+      const hasMoved = pages.length === 0;
+      if (!(hasMoved || this.#versions.slice(1).some((later) => canLoad(later, pages)))) throw error;
       this.#converted = heldSnapshot(joinPages(pages));
     }
   }
@@ -181,18 +210,30 @@ function convertSnapshots(first: Uint8Array, steps: readonly Step[], supervise: 
   return bytes;
 }
 
-function prepareCollections(saved: EntryMap, steps: readonly Step[], read: StoreRead): PendingEntries {
-  const entries = new PendingEntries({
-    get: (name) => read(() => saved.get(name), name),
-    put: (name, value) => saved.put(name, value),
-    delete: (name) => saved.delete(name),
-    names: (range) => read(() => saved.names(range), range.from + range.to),
-    total: (from, to, withSums) => read(() => saved.total(from, to, withSums), from + to),
-  });
+/** `bytes` is the state of the last version without collections, if the line has one. */
+function prepareCollections(
+  saved: EntryMap,
+  steps: readonly Step[],
+  read: StoreRead,
+  bytes?: Uint8Array,
+): PendingEntries {
+  const entries = new PendingEntries(
+    {
+      get: (name) => read(() => saved.get(name), name),
+      put: (name, value) => saved.put(name, value),
+      delete: (name) => saved.delete(name),
+      names: (range) => read(() => saved.names(range), range.from + range.to),
+      total: (from, to, withSums) => read(() => saved.total(from, to, withSums), from + to),
+    },
+    bytes?.length,
+  );
   try {
     for (const [index, { version, form, convert, endsTrial, preparedFor, converters }] of steps.entries()) {
       const from = steps[index - 1]?.form;
-      if (from?.kind === "collections" && form.kind === "collections")
+      if (from?.kind === "snapshot" && form.kind === "collections") {
+        const state = { bytes: present(bytes, "a serialized state").slice(), from: from.snapshots };
+        converters.moveIntoCollections(entries, { ...state, version, to: form.rules, convert });
+      } else if (from?.kind === "collections" && form.kind === "collections")
         converters.convertCollections(entries, {
           version,
           from: rulesIn(from),

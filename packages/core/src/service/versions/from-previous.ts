@@ -1,4 +1,5 @@
 import type { Answer, Arguments } from "../calling/call-types.ts";
+import type { OldSealed } from "./transition.ts";
 
 /** The types of one version's functions and events. */
 export interface Signatures<Commands = unknown, Queries = unknown, Events = unknown> {
@@ -7,8 +8,18 @@ export interface Signatures<Commands = unknown, Queries = unknown, Events = unkn
   readonly events: Events;
 }
 
-/** The members of a definition that say what becomes of the calls and events of earlier versions. */
+/** The members of a definition that say what becomes of the data, calls and events of earlier versions. */
 export interface Compatibility<Old, New extends Signatures> {
+  /**
+   * The version before this one. `convert`, `convertEach`, `repairEach`, `fromPrevious` and `oldSealed` need this line, so
+   * that a later version that still has them is refused.
+   */
+  readonly convertsFrom?: string | number;
+  /**
+   * For each sealed name whose schema does not only widen, or that is no longer declared: `"fits"` if all stored values
+   * still open, and `"abandoned"` if they need not.
+   */
+  readonly oldSealed?: Readonly<Record<string, OldSealed>>;
   /**
    * How this version takes the calls and scheduled commands of `previous`, and how its readers take the
    * events of `previous`. Whatever is not declared is refused with `OTHER_VERSION`. Annotate the parameter of

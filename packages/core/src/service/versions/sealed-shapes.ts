@@ -1,7 +1,6 @@
 // No replica can read what is sealed, so no check of the data shows whether a new version still opens it.
 import { outlineOf } from "../values/declared/places.ts";
-import { jsonSchemaOf, type StandardSchema } from "../values/standard-schema.ts";
-import { textOf } from "./alike.ts";
+import type { StandardSchema } from "../values/standard-schema.ts";
 import type { Contract } from "./contract.ts";
 import { rulesIn, type StoredForm } from "./conversion.ts";
 import type { SealedShape } from "./versions.ts";
@@ -18,11 +17,9 @@ export function sealedShapesOf({ commands, queries, events }: Contract, form: St
     ({ kind, sealed }): SealedShape[] => {
       if (sealed === undefined) return [];
       const { name, content } = sealed;
-      if (kind === "attachment") return [{ subject: `sealed attachment "${name}"`, shape: "" }];
+      if (kind === "attachment") return [{ kind, name, content: undefined }];
       // A grant has no schema of its content.
-      if (content === undefined) return [];
-      const shape = jsonSchemaOf(content, "input") ? textOf(content, "input") : null;
-      return [{ subject: `sealed value "${name}"`, shape }];
+      return content === undefined ? [] : [{ kind: "value", name, content }];
     },
   );
 }

@@ -1,8 +1,10 @@
 import type { CallLimits } from "../interface/call-limits.ts";
 import { IN_PLACE_ADVICE } from "../interface/in-place-advice.ts";
 import type { Service, ServiceId } from "../interface/service.ts";
+import type { StandardSchema } from "../values/standard-schema.ts";
 import type { Contract } from "./contract.ts";
 import type { Convert, StoredForm } from "./conversion.ts";
+import type { Transition } from "./transition.ts";
 
 /**
  * The form in which a version stores its data, and the function that converts the previous version's data.
@@ -28,10 +30,10 @@ export interface InPlace {
 
 /** A declaration of a sealed value or a sealed attachment. */
 export interface SealedShape {
-  /** The kind and the name, as in `sealed value "price"`. */
-  readonly subject: string;
-  /** A text that changes with the schema of the content; null if that gives no JSON Schema. */
-  readonly shape: string | null;
+  readonly kind: "value" | "attachment";
+  readonly name: string;
+  /** Undefined for an attachment. */
+  readonly content: StandardSchema | undefined;
 }
 
 /** One version of a service, as far as a replica needs it. `defineService` returns such an object. */
@@ -49,6 +51,8 @@ export interface ServiceVersion extends ServiceId {
   readonly inPlace?: InPlace | undefined;
   /** How the replica converts data for this version. Like the following members, it is absent for the store. */
   readonly succession?: Succession | undefined;
+  /** What the definition says about the version before. */
+  readonly transition?: Transition | undefined;
   /** The version's calls and events. */
   readonly contract?: Contract | undefined;
   /** The roles that the version declares. */
@@ -83,9 +87,15 @@ export function checkSuccession({ name, version, previous, succession }: Service
     throw new TypeError(`${subject} follows a version with the same number: give each version its own`);
   if (succession?.convert !== undefined && typeof succession.convert !== "function")
     throw new TypeError(`convert in ${subject} must be a function`);
-  if (previous.succession.form.kind !== succession?.form.kind) {
+  if (previous.succession.form.kind !== succession?.form.kind)
+    checkChangeOfForm(subject, previous.version, succession);
+}
+
+function checkChangeOfForm(subject: string, before: string, succession: Succession | undefined): void {
+  if (succession?.form.kind !== "collections")
+    throw new TypeError(`${subject} must have collections, because version ${before} has them`);
+  if (succession.convert === undefined)
     throw new TypeError(
-      `${subject} and version ${previous.version} must both have collections, or both have none`,
+      `${subject} has collections, and version ${before} has none: write convert(collections, before), which copies the old state into them`,
     );
-  }
 }

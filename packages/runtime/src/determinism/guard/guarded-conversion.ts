@@ -13,6 +13,8 @@ import { VIOLATION_GUARD } from "./violations.ts";
  * reads no entry at all is ended by force after twice this time.
  */
 const TRIAL_MILLIS_MAX = 1_000;
+/** A trial that reads a whole state has that time for each part of this size. */
+const TRIAL_BYTES = 1_048_576;
 /** Characters of an error's text that a report shows. */
 const ERROR_TEXT_LENGTH_MAX = 500;
 
@@ -41,7 +43,8 @@ export function tryConversion(
   version: string,
   millis: number = TRIAL_MILLIS_MAX,
 ): string | null {
-  const supervise: Supervisor = (attempt) => supervised(millis, attempt);
+  const supervise: Supervisor = (attempt, bytes = 0) =>
+    supervised(millis * Math.max(1, Math.ceil(bytes / TRIAL_BYTES)), attempt);
   try {
     runUnderGuard(version, () => running.prepare(version, supervise));
   } catch (error) {

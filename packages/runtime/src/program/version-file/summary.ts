@@ -40,7 +40,7 @@ export default define`;
 
 /** The summary of a version that was loaded without the built version before it. */
 export function summaryOf(defined: ServiceVersion): Summary {
-  const { name, version, rules, allow = [], previous, inPlace, succession } = defined;
+  const { name, version, rules, allow = [], previous, inPlace, succession, transition } = defined;
   const contract = present(defined.contract, "the contract of a defined service");
   const {
     fromPrevious,
@@ -67,6 +67,7 @@ export function summaryOf(defined: ServiceVersion): Summary {
     rules,
     fromPrevious,
     unversioned,
+    convertsFrom: transition?.from,
     converts: inPlace?.converts,
     commands: [...contract.commands.keys()],
     internals: [...contract.commands].flatMap(([each, { isInternal }]) => (isInternal ? each : [])),

@@ -16,6 +16,7 @@ import type { Contract } from "@destiny/core/service/versions/contract";
 import { convertCollections, convertSnapshot } from "@destiny/core/service/versions/conversion";
 import { entryInspector } from "@destiny/core/service/versions/entry-inspector";
 import { nextCollections } from "@destiny/core/service/versions/next-version";
+import { moveIntoCollections } from "@destiny/core/service/versions/plain-to-collections";
 import { flawOfCommand } from "@destiny/core/service/versions/scheduled-commands";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { currentLoading, refuseAction } from "../loading.ts";
@@ -29,6 +30,7 @@ export {
   entryInspector,
   flawOfCommand,
   METERING_RUNTIME,
+  moveIntoCollections,
   nextCollections,
 };
 

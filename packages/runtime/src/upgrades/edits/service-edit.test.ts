@@ -43,7 +43,7 @@ test("an edit of initial adds new fields at any depth, and neither resets stored
 
 test.each([
   ["another name", plain({}, { name: "t" }), 'cannot be renamed to "t"'],
-  ["collections", collected("c"), "between a plain state and collections"],
+  ["collections", collected("c"), "raise version and write convert"],
   ["a named version without previous", plain({}, { version: "b" }), "name that definition as previous"],
   ["a version that is too high", plain({}, { version: 3 }), "raise it by one"],
   ["an async command", plain({}, { commands: { wait: async () => 1 } }), "async functions (wait)"],

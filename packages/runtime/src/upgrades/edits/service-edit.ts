@@ -11,7 +11,6 @@ import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/vers
 import { CallUpgrade } from "../../conversions/call-upgrade.ts";
 import { DataCheck } from "../../conversions/data-check.ts";
 import type { PreparedCode } from "../../conversions/preparer.ts";
-import { warningsOfSealed } from "../../conversions/sealed-changes.ts";
 import { runConversion, tryConversion } from "../../determinism/guard/guarded-conversion.ts";
 import { runGuarded } from "../../determinism/guard/guarded-invocation.ts";
 import { allowing } from "../../determinism/guard/resource-guard.ts";
@@ -47,7 +46,6 @@ export class ServiceEdit {
     this.#isUpgrade = !isInForce(edited);
     const line = lineOf(edited);
     this.#line = this.#isUpgrade ? line.slice(line.findIndex(isInForce)) : this.#lineWithinVersion(epoch);
-    for (const warning of warningsOfSealed(running, edited)) this.notes.push(`warning: ${warning}`);
   }
 
   /** The running version, any skipped ones, and the edited one. */
@@ -140,9 +138,11 @@ function checkFollows(running: ServiceVersion, edited: ServiceVersion): void {
     throw new ConfigurationError(
       `the service "${name}" cannot be renamed to "${edited.name}": ${START_ANEW}`,
     );
-  if (formOf(running).kind !== formOf(edited).kind)
+  if (edited.version === version && formOf(running).kind !== formOf(edited).kind)
     throw new ConfigurationError(
-      `a cluster cannot change between a plain state and collections: ${START_ANEW}`,
+      formOf(edited).kind === "collections"
+        ? `only a new version can move the state into collections: raise version and write convert, or ${START_ANEW}`
+        : `a cluster cannot change from collections to a plain state: ${START_ANEW}`,
     );
   if (lineOf(edited).some((each) => each.version === version)) return;
   throw new ConfigurationError(
