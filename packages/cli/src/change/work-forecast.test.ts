@@ -1,14 +1,14 @@
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { WorkPeaks } from "@destiny/runtime/determinism/output/work-peaks";
 import { expect, test } from "vitest";
-import { describeForecast } from "./work-forecast.ts";
+import { forecastOf } from "./work-forecast.ts";
 
 const LIMITS = { 1: 200_000, 2: 50_000, 3: null };
 const answer = (...peaks: unknown[]): string => JSON.stringify({ since: 1.8e12, peaks, limits: LIMITS });
 
 function forecast(texts: string[], version = "1", parameters: object = {}): string {
   const next = { service: { name: "shop", version }, parameters: { featureLevel: 9, ...parameters } };
-  return describeForecast(texts, next as Genesis).join("\n");
+  return forecastOf(texts, next as Genesis, 1).lines.join("\n");
 }
 
 test("counted calls are compared with the limit that follows the upgrade", () => {
@@ -52,8 +52,23 @@ test("one replica's figures suffice, and a faulty one can neither hide a functio
   expect(said).not.toContain("\u001b");
 });
 
+test("a function of the next version is over its limit by one replica's figures, but not by its names or limits", () => {
+  const next = { service: { name: "shop", version: "2" }, parameters: { featureLevel: 10 } } as Genesis;
+  const report = (limit: number, names: string[], ...peaks: unknown[]): string =>
+    JSON.stringify({ since: 0, peaks, limits: { 2: limit }, functions: { 2: names } });
+  const names = ["report", "sum", "sell"];
+  const texts = [
+    report(50_000, names, ["report", 50_001, 0, 0], ["sum", 49_999, 0, 0], ["removed", 90_000, 0, 0]),
+    report(50_000, names, ["sell", 10, 0, 0], ["removed", 90_000, 0, 0]),
+    report(1, ["invented"], ["invented", 1e9, 0, 0]),
+  ];
+  expect(forecastOf(texts, next, 2).overLimit).toEqual(["report"]);
+});
+
 test("the forecast says why nothing is known", () => {
   expect(forecast(["", ""])).toMatch(/not known.*only to a --key that may read the history/);
   expect(forecast([answer()])).toMatch(/not known.*since 2027-01-15T08:00Z, and have seen no call/);
-  expect(forecast([answer(["sell", 1, 1, 0])], "4")).toMatch(/not known.*do not have version 4 yet/);
+  expect(forecast([answer(["sell", 1, 1, 0])], "4")).toMatch(
+    /not known.*too few replicas have version 4 yet/,
+  );
 });

@@ -339,7 +339,7 @@ export class EpochRun {
           reports: {
             unfit: () => services.current?.preparation.unfit ?? [],
             causes: () => ({ trial: services.trialFailure, switch: services.failure }),
-            work: () => ({ ...this.shared.serviceLog?.peaks.record, limits: services.workLimits }),
+            work: () => ({ ...this.shared.serviceLog?.peaks.record, ...services.workTerms }),
             founding: known.all[0]?.founding,
           },
         }),

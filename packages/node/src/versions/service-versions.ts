@@ -5,6 +5,7 @@ import { rulesOf } from "@destiny/core/kernel/rules";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { Conversion } from "@destiny/core/replica/state/members/epoch-state";
+import { ATTACHMENT_QUESTIONS } from "@destiny/core/service/interface/attachment-questions";
 import type { PendingCommands } from "@destiny/core/service/interface/pending-commands";
 import type { PagedState, Service, ServiceId } from "@destiny/core/service/interface/service";
 import { tellLevel } from "@destiny/core/service/interface/tell-level";
@@ -65,6 +66,11 @@ interface OpenEpoch {
   readonly state: PagedState;
   readonly made: Service;
   readonly preparation: EpochPreparation;
+}
+
+function callNamesOf({ contract }: ServiceVersion): string[] {
+  const named = [contract?.commands, contract?.queries, contract?.fromPrevious?.calls];
+  return [...named.flatMap((each) => [...(each?.keys() ?? [])]), ...Object.values(ATTACHMENT_QUESTIONS)];
 }
 
 /** Opens the service of each epoch of one process, and takes it to the next version (docs/versions.md). */
@@ -136,9 +142,14 @@ export class ServiceVersions {
     };
   }
 
-  /** For each version, the most work of a call; null without such a limit. */
-  get workLimits(): Record<string, number | null> {
-    return Object.fromEntries(this.#own.line.map((each) => [each.version, workLimitOf(each)]));
+  /** The members of a `WorkReport` that the program gives. */
+  get workTerms(): { limits: Record<string, number | null>; functions: Record<string, string[]> } {
+    const { line } = this.#own;
+    const coming = line.slice(this.#runningEpoch?.place);
+    return {
+      limits: Object.fromEntries(line.map((each) => [each.version, workLimitOf(each)])),
+      functions: Object.fromEntries(coming.map((each) => [each.version, callNamesOf(each)])),
+    };
   }
 
   /** Undefined unless the running service is in the realm. */

@@ -10,13 +10,14 @@ import { checkNewSigners } from "@destiny/operator/changes/signer-rules";
 import { type Survey, surveyCluster } from "@destiny/operator/changes/survey";
 import { Command } from "commander";
 import { describeApprovals, readSeeds, saveProposal } from "../../change/approvals.ts";
-import { type ChangeOptions, withApprovalOptions } from "../../change/change-options.ts";
+import { withApprovalOptions } from "../../change/change-options.ts";
 import { ChangeOutput } from "../../change/change-output.ts";
 import { describeChangedModules } from "../../change/changed-modules.ts";
 import { checkProgram } from "../../change/check-program.ts";
 import { checkDecided, keepOpenOption } from "../../change/keep-open.ts";
 import { beginRun, type ChangeRun, showDifference } from "../../change/run-change.ts";
 import { signerChoicesOf, withSignerOptions } from "../../change/signer-options.ts";
+import { checkWork, type ForecastOptions, overLimitOption } from "../../change/work-forecast.ts";
 import { UsageError } from "../../output/failure.ts";
 import { interruption } from "../../output/interruption.ts";
 
@@ -30,7 +31,7 @@ Examples:
 
 The difference is computed from the running cluster, and the approval is added to the file.`;
 
-interface ApproveOptions extends ChangeOptions {
+interface ApproveOptions extends ForecastOptions {
   readonly config?: string;
   readonly program?: string;
   readonly load?: boolean;
@@ -46,6 +47,7 @@ export function approveCommand(): Command {
       "refuse unless the change names this version file or module, which is not run",
     )
     .option("--load", "run the modules of --program to find all that they load; only for code that you trust")
+    .addOption(overLimitOption())
     .option(
       "--config <folder>",
       "sign with the host key of this replica, if the cluster has no administrators",
@@ -73,6 +75,7 @@ async function approveFile(file: string, options: ApproveOptions): Promise<void>
   if (program !== undefined) output.line(`${program} is the program that the change names`);
   if (!options.dryRun || choices.signerCard !== undefined) checkNewSigners(survey, proposal.next, choices);
   checkDecided(survey, proposal, options);
+  await checkWork(survey, proposal.next, options);
   const approved = approve(proposal, survey.current, seeds);
   output.line(describeApprovals(survey, approved));
   if (options.dryRun) output.end("dry-run", survey.epochs.length - 1);

@@ -18,10 +18,10 @@ import { digestOfOutline, type Outline, outlineOf } from "@destiny/runtime/progr
 import { sharesGlobals } from "@destiny/runtime/program/version-file/shared-globals";
 import { hasDigest, versionDigestOf } from "@destiny/runtime/program/version-file/version-digest";
 import { Command, Option } from "commander";
-import { type ChangeOptions, withDraftOptions } from "../../change/change-options.ts";
+import { withDraftOptions } from "../../change/change-options.ts";
 import { keepOpenOption } from "../../change/keep-open.ts";
 import { runChange } from "../../change/run-change.ts";
-import { forecastWork } from "../../change/work-forecast.ts";
+import { checkWork, type ForecastOptions, overLimitOption } from "../../change/work-forecast.ts";
 import { whole } from "../../options/options.ts";
 import { UsageError } from "../../output/failure.ts";
 import { note } from "../../output/print.ts";
@@ -38,7 +38,7 @@ upgrade followers, mirrors, backups, and the commands of operators and administr
 A raise leaves the stored data as it is. Before it asks for approval, the command lists all that changes. It also lists
 the settings that are open, and waits until each is closed or named in --keep-open.`;
 
-interface UpgradeOptions extends ChangeOptions {
+interface UpgradeOptions extends ForecastOptions {
   readonly service?: string;
   readonly program?: string;
   readonly features?: number;
@@ -60,7 +60,11 @@ export function upgradeCommand(): Command {
       "--uncounted-collections",
       "let a service outside its realm cache collections; weakens the limits of work",
     );
-  return withDraftOptions(command).addOption(keepOpenOption()).addHelpText("after", EXAMPLES).action(upgrade);
+  return withDraftOptions(command)
+    .addOption(keepOpenOption())
+    .addOption(overLimitOption())
+    .addHelpText("after", EXAMPLES)
+    .action(upgrade);
 }
 
 async function upgrade(options: UpgradeOptions): Promise<void> {
@@ -80,7 +84,7 @@ async function upgrade(options: UpgradeOptions): Promise<void> {
     const next = upgraded(survey.current, intent);
     checkHasNoFlaw(survey, next);
     for (const warning of outsideWarningsOf(next, survey.programs ?? [])) note(warning);
-    for (const line of await forecastWork(survey, next, options)) note(line);
+    await checkWork(survey, next, options);
     return intent;
   });
 }

@@ -26,6 +26,8 @@ export const FOUNDING_NAME = "founding";
 export interface WorkReport extends Partial<PeakRecord> {
   /** The limit of work of each version that the replica has. Null for a version without a limit. */
   readonly limits: Readonly<Record<string, number | null>>;
+  /** For the running version and later ones, the names under which it takes calls. */
+  readonly functions: Readonly<Record<string, readonly string[]>>;
 }
 
 /** What a replica serves besides its files. */
