@@ -113,7 +113,7 @@ test("a mirror follows versions and members, and begins from exports", { timeout
   await run("export", "--dir", dir, "--out", pathOf("backup"));
   await local.stop();
   await run(...into("offline"), pathOf("backup"), "--dir", dir);
-  await started(pathOf("restored"), "--from", pathOf("backup"));
+  await started(pathOf("restored"), "--from", pathOf("backup"), "--cluster", dir, "--keep-keys");
   const ofRestored = ["--dir", pathOf("restored"), "--key", key, "--once"];
   expect((await destiny(...into("live"), ...ofRestored)).stderr).toContain(
     "restored from an export is another one",
