@@ -80,7 +80,7 @@ async function connectMembers(folder: string): Promise<Members> {
     as("Dogwood"),
   ]);
   const asStranger = async () => {
-    const db = await connect(cluster);
+    const db = await connect(cluster, { key: crypto.getRandomValues(new Uint8Array(32)) });
     await auction(db)
       .members()
       .finally(() => db.close());

@@ -65,11 +65,7 @@ test("one call starts a service for listed clients, status needs only client.jso
     "--out",
     join(elsewhere, "backup"),
   ];
-  expect(await destiny(...backup)).toMatchObject({
-    code: 2,
-    stderr: expect.stringContaining("add --client-key FILE"),
-  });
-  expect(await destiny(...backup, "--client-key", cluster.keyFile("bob"))).toMatchObject({ code: 0 });
+  expect(await destiny(...backup)).toMatchObject({ code: 0 });
   expect(await notes(cluster.db).all()).toEqual(["a"]);
 
   await cluster.kill(2);
@@ -153,7 +149,7 @@ test("when the test's process is killed, its replicas end and its folder is dele
   await until("the cluster runs", () => tester.output.endsWith("\n"));
   const directory = tester.output.trim();
   const children = childrenOf(tester.child.pid ?? 0);
-  expect([existsSync(directory), children.length], tester.output).toEqual([true, 4]);
+  expect([existsSync(directory), children.length], tester.output).toEqual([true, 5]);
   tester.child.kill("SIGKILL");
   await until("nothing is left", () => !existsSync(dirname(directory)) && !children.some(isAlive));
 });

@@ -26,7 +26,7 @@ function nothingLeft(): void {
 }
 
 test("demo loses the replica that orders, goes on, finds equal states, and leaves nothing behind", async () => {
-  const { code, stdout, stderr } = await destiny("demo", "--replicas", "3", "--json");
+  const { code, stdout, stderr } = await destiny("demo", "--json");
   expect([code, stderr]).toEqual([0, expect.stringContaining("killing replica 0, which orders,")]);
   const report = JSON.parse(stdout);
   expect(report).toMatchObject({

@@ -47,7 +47,7 @@ test("a coordinator that withholds certificates changes no result", async () => 
   };
   const laptop = randomBytes(32);
   const clerk = diary(await signIn(laptop, ["clerk"], 1));
-  const stranger = await connect(directory, { coordinator: 0, ...PATIENT });
+  const stranger = await connect(directory, { key: new Uint8Array(32), coordinator: 0, ...PATIENT });
   onTestFinished(() => stranger.close());
   const isVouched = async ({ count }: typeof clerk): Promise<boolean> => {
     const before = PROCESS_READS.of("present");

@@ -15,7 +15,7 @@ export async function lateProof(db: Connection): Promise<unknown> {
 /** The late proofs of four clients that have read the value "one", each under signatures that cover other reads too. */
 export async function sharedProofs(cluster: TestCluster): Promise<Proof[]> {
   const readers = await Promise.all(
-    [1, 2, 3, 4].map(() => connect(cluster.local.directory, { coordinator: 0 })),
+    [1, 2, 3, 4].map(() => connect(cluster.local.description, { coordinator: 0 })),
   );
   const readTogether = async (): Promise<Proof[]> => {
     await readers[0]?.put("shared", "one");

@@ -1,4 +1,5 @@
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
+import { keyBeside } from "@destiny/node/configuration/key-beside";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { administratorsOf } from "@destiny/node/genesis/epoch";
 import { readChangeFile, writeChangeFile } from "@destiny/operator/changes/change-file";
@@ -76,7 +77,9 @@ export function saveProposal({ survey, options, output }: Scene, proposal: Propo
   const signer = options.signer === undefined ? "" : " --signer CARD";
   const embedded = options.allowEmbeddedSigner ? " --allow-embedded-signer" : "";
   if (missing > 0) output.line(`Approve it:  destiny approve ${name} ${how}${signer}${embedded}`);
-  const client = survey.current.admission.type === "list" ? " --client-key FILE" : "";
+  const hasKey =
+    survey.current.admission.type === "anyone" || keyBeside(survey.clientFile, "clientKey") !== undefined;
+  const client = hasKey ? "" : " --client-key FILE";
   output.line(`Submit it:   destiny change ${name} ${where}${client}`);
   output.end("written", survey.epochs.length - 1, { file, missingApprovals: missing });
 }

@@ -111,7 +111,10 @@ test("a gateway's key neither brings a retired client back unnoticed, nor keeps 
   );
   expect(change([{ type: "add", card: machine }]).text).not.toContain("gets the key");
   // With external signers, no replica may hold an administrator's key at all.
-  const replicas = genesis.replicas.map(({ signer: { external: _, ...signer }, ...each }) => ({ ...each, signer }));
+  const replicas = genesis.replicas.map(({ signer: { external: _, ...signer }, ...each }) => ({
+    ...each,
+    signer,
+  }));
   const embedded = { ...genesis, replicas };
   const own = { ...withGatewayKey(b.keys.administrators), cluster: toHex(clusterOf(embedded)) };
   const { next } = change([{ type: "add", card: own }, RETIRE], embedded);
