@@ -1,4 +1,5 @@
 // `npm run types` checks the lines that must not compile.
+import { noteModules } from "@destiny/runtime/placement/module-sources";
 import { expect, expectTypeOf, test } from "vitest";
 import { z } from "zod";
 import { command, defineService, internal, query } from "./index.ts";
@@ -143,6 +144,24 @@ test("a version with roles is refused until each function says who may call it",
   ).toThrow(message);
   for (const checks of [{ anyone: true, role: "clerk" }, { anyone: false }, { anyone: undefined }])
     expect(() => command(checks as never, () => 1)).toThrow("either role or anyone: true");
+});
+
+test("a version from a built file runs as the last release has accepted it, and its successor does not", async () => {
+  const tell = command({ role: "clerk" }, (_state: object, _, { emit }) => emit("told", 1));
+  const built = defineService({ ...common, roles: ["clerk"], commands: { tell, open: () => 1 } });
+  noteModules(built, () => []);
+  const tested = testService(built, { realm: false });
+  await tested.user("cal", { roles: ["clerk"] }).tell();
+
+  const next = defineService({
+    ...common,
+    version: 2,
+    previous: built,
+    roles: ["clerk"],
+    commands: { tell },
+  });
+  const clerk = tested.upgrade(next).user("cal", { roles: ["clerk"] });
+  await expect(clerk.tell()).rejects.toThrow("a service with roles says who gets each event");
 });
 
 test("a description has the roles", () => {
