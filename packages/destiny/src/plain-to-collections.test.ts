@@ -14,7 +14,7 @@ const v1 = defineService({
       for (let n = 0; n < count; n++) accounts[`a${n}`] = { owner: `owner ${n}`, cents: n };
     }),
     remind: command(z.int(), (_, at, { schedule }) => void schedule(at, "charge")),
-    charge: internal(z.undefined(), (state) => ++state.fees),
+    charge: internal(z.undefined(), (state) => void state.fees++),
   },
 });
 type Old = NonNullable<typeof v1.stateType>;

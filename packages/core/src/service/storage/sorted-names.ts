@@ -28,7 +28,8 @@ export class SortedNames {
     if (isListed === (names[at] === name)) return;
     if (isListed) names.splice(at, 0, name);
     else names.splice(at, 1);
-    if (names.length > 2 * this.#blockNames) this.#blocks.splice(block + 1, 0, names.splice(this.#blockNames));
+    if (names.length > 2 * this.#blockNames)
+      this.#blocks.splice(block + 1, 0, names.splice(this.#blockNames));
     else if (names.length === 0 && this.#blocks.length > 1) this.#blocks.splice(block, 1);
   }
 
@@ -67,7 +68,12 @@ export class SortedNames {
   }
 }
 
-function partOf(names: string[], [start, end]: readonly [number, number], reverse: boolean, limit: number): string[] {
+function partOf(
+  names: string[],
+  [start, end]: readonly [number, number],
+  reverse: boolean,
+  limit: number,
+): string[] {
   if (reverse) return names.slice(Math.max(start, end - limit), end).reverse();
   return names.slice(start, Math.min(end, start + limit));
 }
