@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { fileURLToPath } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 
@@ -50,6 +51,15 @@ test("nothing that a value inherits can be changed, by any path of keys", () => 
     return { visited: found.size, changeable };`) as { visited: number; changeable: string[] };
   expect(changeable).toEqual([]);
   expect(visited).toBeGreaterThan(400);
+});
+
+test("in the realm, nothing that code can reach and that outlasts a checkpoint can be changed", () => {
+  const main = fileURLToPath(new URL("reachable/main.mjs", import.meta.url));
+  const { stdout, stderr } = spawnSync(process.execPath, [main], { encoding: "utf8" });
+  expect(stderr).toBe("");
+  const { lasting, changeable } = JSON.parse(stdout);
+  expect(changeable).toEqual([]);
+  expect(lasting).toBeGreaterThan(1_500);
 });
 
 test("objects can still have members with the names of inherited ones", () => {

@@ -33,6 +33,7 @@ const FORMS = itemsOf(`
   { const o = $object; o.x = 1; delete o.x } ¦ { const l = []; l[$number] = 1; kept[i] = l } ¦ { const l = []; l[1000] = 1; kept[i] = l }
   { const l = []; l.length = $number; kept[i] = l } ¦ { const l = $list; l.length = 0; l["len" + "gth"] = $number }
   { const l = $list; l.unshift(l.shift()) } ¦ { const s = $set; s.delete(s.keys().next().value); s.add(-i) }
+  { const s = $set; s.delete("k"); s.delete(i); s.add("k"); s.add(i) } ¦ Function("a", "a+".repeat(500) + i)
   { switch ($text) { case $same: kept[0] = 1 } } ¦ { switch ($any) { case $same: kept[0] = 1 } }
   class { x = 1; #y = 2; m() {} static s = 1 } ¦ class extends Array { [$text]() {} } ¦ ({ __proto__: $object }) ¦ ({ __proto__: { i } })
   class L extends Array {} » new L($number) ¦ class S extends Set {} » new S($iterable) ¦ class B extends Uint8Array {} » new B($number)

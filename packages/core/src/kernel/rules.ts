@@ -16,6 +16,10 @@ const FIRST_LEVEL = {
   versionLevels: 10,
   /** A quota keeps a reserve from each party, and a plain state has a limit. Level 9 lets one caller fill both. */
   reserves: 10,
+  /** A call is charged for the deleted entries of maps and sets, for the nodes of generated code, and for powers. */
+  countsEngineWork: 10,
+  /** An ordered query that is found to keep data of the state runs in new modules. */
+  freshQueries: 10,
   /**
    * A request without a session gets large values, and a page of events without an audience has binary keys. Level 9
    * withholds both, because libraries before 0.5.0 could not decode them.

@@ -148,7 +148,7 @@ async function run({ service }: ReplicaProgramOptions, edits?: EditedPrograms): 
       checkAndRecordService(configuration, replicated, program);
       if (service !== undefined) {
         useCommonSettings();
-        checkAndRecordRuntime(configuration);
+        checkAndRecordRuntime(configuration, service);
       }
       const openSocket = wanSocketOpener(argv.slice(2), configuration.member);
       return serve(configuration, log, replicated, {

@@ -1,4 +1,5 @@
 import { present } from "@destiny/core/kernel/invariant";
+import { limitsAt } from "@destiny/core/service/interface/call-limits";
 import type { PreparationProgress } from "@destiny/core/service/interface/preparation";
 import type { Service } from "@destiny/core/service/interface/service";
 import { type Converters, OWN_CONVERTERS } from "@destiny/core/service/versions/convertible";
@@ -50,8 +51,10 @@ export class Preparer {
     const versions = later.map(({ version }) => version);
     const collections = converters.nextCollections(collectionsOf(last), versions);
     const step = (): boolean => preparation.step({ collections, hasConvert: later.some(hasConvert) });
+    // The steps belong to the running epoch, and so have its prices.
+    const level = this.#running instanceof RealmService ? this.#running.levels : undefined;
     const limited = (): boolean =>
-      runStep(last.callLimits ?? LIMITS_OUTSIDE_CALLS, step, () => {
+      runStep(limitsAt(last.callLimits ?? LIMITS_OUTSIDE_CALLS, level), step, () => {
         this.#evaluated = undefined;
       });
     try {

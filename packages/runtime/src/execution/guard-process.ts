@@ -7,13 +7,15 @@ import {
   installPortableBuiltIns,
   installPortableMethods,
 } from "../determinism/portable/portable-built-ins.ts";
+import { PORTABLE_MATH } from "../determinism/portable/portable-math.ts";
 import { usePortablePowers } from "../determinism/portable/portable-powers.ts";
 import type { ModuleSource } from "../placement/module-sources.ts";
 import { loadInRealm } from "../placement/placement.ts";
 import type { EpochTerms } from "../program/epoch-terms.ts";
+import { freezeProcessObjects } from "../realm/process-objects.ts";
 
 let hardening: "off" | "when shared" | "done" = "off";
-let hasPortableMethods = false;
+let hasSharedMethods = false;
 
 /** Gives this process the time zone and the arithmetic that all replicas of a service have. */
 export function useCommonSettings(): void {
@@ -28,8 +30,13 @@ export function useCommonSettings(): void {
 export function prepareForProgram(modules: ModuleSource, epoch: EpochTerms): ServiceVersion | undefined {
   useCommonSettings();
   const inRealm = loadInRealm(modules, epoch);
-  if (inRealm === undefined) installDeterminismGuard();
+  if (inRealm === undefined) guardProcess();
   return inRealm;
+}
+
+function guardProcess(): void {
+  installDeterminismGuard();
+  if (Math.exp !== PORTABLE_MATH["exp"]) Object.assign(Math, PORTABLE_MATH);
 }
 
 /**
@@ -42,7 +49,7 @@ export function hardenWhenShared(): void {
 
 /** To be called before a service runs outside the realm. */
 export function shareBuiltIns(): void {
-  installDeterminismGuard();
+  guardProcess();
   if (hardening !== "when shared") return;
   hardening = "done";
   hideProcessData();
@@ -52,11 +59,12 @@ export function shareBuiltIns(): void {
 }
 
 /**
- * To be called before a service runs in the realm. Node gives it values of the process, such as a `Buffer`'s iterator.
- * Their methods must not depend on whether this process has run an earlier epoch outside the realm.
+ * To be called before a service runs in the realm. It gets values of the process, such as errors. The service must not
+ * change what those inherit, and their methods must not depend on whether this process has run an earlier epoch outside the realm.
  */
 export function shareMethods(): void {
-  if (hardening !== "when shared" || hasPortableMethods) return;
-  hasPortableMethods = true;
-  installPortableMethods();
+  if (hardening === "off" || hasSharedMethods) return;
+  hasSharedMethods = true;
+  if (hardening === "when shared") installPortableMethods();
+  freezeProcessObjects();
 }

@@ -47,11 +47,36 @@ export class PricedOperators {
   binary(node: Acorn.BinaryExpression): void {
     const { operator, left, right } = node;
     if (operator === "in") return this.key(left);
+    if (operator === "**") this.#power(node);
     if (takesConstantTime(node)) return;
     const name = this.#temporaries.name(0);
     if (operator === "+") this.#sum(node, name);
     else this.#temporaries.keep(left, name);
     this.#rightOperand(operator, name, right, 1);
+  }
+
+  /** Engines round powers differently, and an operator cannot be removed. So `a ** b` becomes `raise(a, 1 ** 1, b)`. */
+  #power(node: Acorn.BinaryExpression): void {
+    this.#wraps.add(node, `(${RUNTIME}.raise(`, "))");
+    this.#wraps.add(node.left, "", ",1");
+    this.#wraps.add(node.right, "1,", "");
+  }
+
+  /** `a **= b` becomes `a = raise(a, (v = 1, v **= 1), b)`. `storing` is as from {@link #keepTarget}. */
+  #powerAssignment({ left, right }: Acorn.AssignmentExpression, earlier: string, storing = "("): void {
+    const spare = this.#temporaries.name(4);
+    this.#wraps.add(left, "", `=${storing}${RUNTIME}.raise(${earlier},(${spare}=1,${spare}`);
+    this.#wraps.add(right, "1),", "))");
+  }
+
+  /** As {@link assignment}, for a member of `super`. */
+  #superAssignment(node: Acorn.AssignmentExpression, target: Node): void {
+    if (node.operator === "**=" && target.type === "MemberExpression") {
+      const key = this.#temporaries.name(1);
+      if (target.computed) this.#temporaries.keep(target.property, key);
+      this.#powerAssignment(node, target.computed ? `super[${key}]` : `super.${nameOf(target.property)}`);
+    }
+    this.numeric(node.right);
   }
 
   /** `a + b + c` becomes `(v = a + b, v = v + c)`, because V8 cannot parse hundreds of nested parentheses. */
@@ -82,7 +107,7 @@ export class PricedOperators {
     const target = unwrapped(left);
     if (extendedOperandOf(node) && dropsEarlierValue(target, regions)) return this.#extension(node);
     if (STORING.has(operator)) return this.#store(target, right);
-    if (!isRepeatable(target)) return this.numeric(right);
+    if (!isRepeatable(target)) return this.#superAssignment(node, target);
     const earlier = this.#temporaries.name(2);
     if (operator === "+=") {
       const result = this.#temporaries.name(0);
@@ -91,10 +116,11 @@ export class PricedOperators {
         : `joined(${result})`;
       this.#temporaries.keep(node, result, `typeof ${result}${TEXT}&&${RUNTIME}.${noted}`);
     }
-    if (target.type === "Identifier") this.#wraps.add(right, `(${earlier}=${target.name},`, ")");
+    const [member, storing] = target.type === "Identifier" ? [target.name] : this.#keepTarget(target);
+    if (operator === "**=") this.#powerAssignment(node, `${earlier}=${member}`, storing);
+    else if (target.type === "Identifier") this.#wraps.add(right, `(${earlier}=${member},`, ")");
     else {
       // `a.b *= c` becomes `a.b = (value = a.b, value *= c)`, which evaluates `a` and a getter once.
-      const [member, storing] = this.#keepTarget(target);
       const value = this.#temporaries.name(4);
       this.#wraps.add(left, "", `=${storing}(${value}=${earlier}=${member},${value}`);
       this.#wraps.add(right, "", "))");

@@ -47,13 +47,16 @@ export function parseScript(
   return parseWith(text, { ...SCRIPT_OPTIONS, onInsertedSemicolon }, onNode);
 }
 
-/** Whether a script has only the syntax that all supported versions of Node know. */
-export function hasCommonSyntax(text: string): boolean {
+/** The number of a script's nodes. Undefined unless it has only the syntax that all supported versions of Node know. */
+export function countCommonNodes(text: string): number | undefined {
+  let nodes = 0;
   try {
-    parseWith(text, { ...SCRIPT_OPTIONS, ecmaVersion: 2024 }, () => undefined);
-    return true;
+    parseWith(text, { ...SCRIPT_OPTIONS, ecmaVersion: 2024 }, () => {
+      nodes += 1;
+    });
+    return nodes;
   } catch (error) {
-    if (error instanceof SyntaxError) return false;
+    if (error instanceof SyntaxError) return undefined;
     throw error;
   }
 }

@@ -55,11 +55,11 @@ export function processObject(): Members {
 let isMuted = false;
 
 /** Runs code of a realm, and drops what that code prints. */
-export function withoutOutput(run: () => void): void {
+export function withoutOutput<Result>(run: () => Result): Result {
   const wasMuted = isMuted;
   isMuted = true;
   try {
-    run();
+    return run();
   } finally {
     isMuted = wasMuted;
   }

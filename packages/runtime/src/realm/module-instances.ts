@@ -200,8 +200,8 @@ export class ModuleInstances {
       exports,
       parent,
       loaded: false,
-      children: [],
-      paths: [],
+      children: this.#realm.global.Object.keys({}),
+      paths: this.#realm.global.Object.keys({}),
     };
     this.#commonJs.set(id, module);
     const { require } = Object.assign(module, { require: this.requireAt(filename) });

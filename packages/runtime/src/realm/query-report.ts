@@ -1,6 +1,6 @@
 /** What a replica knows about the queries of a service that runs in the realm. */
 export interface QueryReport {
-  /** The queries that have had another result with used modules than with new ones. */
+  /** The queries that keep data between calls, and therefore run in new modules each time. */
   readonly stale: readonly string[];
 }
 
@@ -12,7 +12,7 @@ export function queryRemarksOf(reports: readonly (QueryReport | undefined)[]): s
   const stale = new Set(reports.flatMap((report) => listOf(report?.stale)).filter(isText));
   return [...stale].map(
     (name) =>
-      `The query ${name} can give outdated results, because it keeps data between calls. Make it read the state in every call.`,
+      `The query ${name} is slow: it keeps data between calls, so each call loads the modules anew. Make it read the state, and keep nothing.`,
   );
 }
 

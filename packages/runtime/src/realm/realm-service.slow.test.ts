@@ -41,9 +41,9 @@ test.each([
   ["the next tick", "let count = 1;", "(process.nextTick(() => count++), count)"],
 ])("%s counts only the ordered calls since the checkpoint", (_, top, result) => {
   const { write, read, checkpoint } = serviceOf(top, result);
-  expect([write(), read(false), read(false), read(true), write()]).toEqual([1, 1, 2, 2, 3]);
+  expect([write(), read(false), read(false), write()]).toEqual([1, 1, 1, 2]);
   checkpoint();
-  expect([read(false), write()]).toEqual([1, 1]);
+  expect([read(false), write(), read(true)]).toEqual([1, 1, 2]);
 });
 
 test("a table that initial fills is not part of the modules", () => {

@@ -4,6 +4,7 @@ import { fileURLToPath } from "node:url";
 import { setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
+import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/values/data-errors";
 import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { checkUse } from "../determinism/guard/resource-guard.ts";
@@ -11,7 +12,8 @@ import { beginHidingFrames } from "../determinism/output/hidden-stacks.ts";
 import { RUNTIME } from "../instrumentation/insertions.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
-import { resetMeter } from "./metering/meter.ts";
+import { runCall } from "./metering/budgets.ts";
+import { meter, resetMeter } from "./metering/meter.ts";
 import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { NodeModules } from "./node-modules.ts";
@@ -22,6 +24,7 @@ type AnyFunction = (...args: unknown[]) => unknown;
 const EMPTY = new vm.Script("");
 /** A constant is faster than a member of the global object, and programs do not list it. */
 const DECLARE_RUNTIME = new vm.Script(`const ${RUNTIME} = this.${RUNTIME}; delete this.${RUNTIME};`);
+const CALLBACK_LIMITS = callLimitsOf(undefined);
 const LIBRARY_FILE = /\/destiny\/dist\/index\.js$/;
 
 let insideScript: vm.Script | undefined;
@@ -131,9 +134,14 @@ export class Realm implements ModuleRealm {
     this.run(() => EMPTY.runInContext(this.global));
   }
 
-  /** Runs the callbacks that a service's function has left. They may change a variable before the next call. */
+  /**
+   * Runs the callbacks that a service's function has left. They may change a variable before the next call. Those of a
+   * function without limits, such as `initial`, get the limits of a call, so that an endless chain ends.
+   */
   endCall(): void {
-    runGuarded(undefined, () => this.runMicrotasks());
+    const run = (): void => runGuarded(undefined, () => this.runMicrotasks());
+    if (meter.call === undefined) runCall(CALLBACK_LIMITS, undefined, run);
+    else run();
   }
 
   checkRequire(): void {

@@ -58,6 +58,7 @@ class ContextOutsideCommandError extends StateOutsideCommandError {
   override readonly message =
     "the context was used after its command or query had ended: do not keep it in outer variables, callbacks or promises";
 }
+freezeClass(ContextOutsideCommandError);
 
 /** A method would be visible to services. */
 let invocationOf: (context: CallContext, member: string) => Invocation;

@@ -1,4 +1,5 @@
 import { checkOptionNames } from "../../kernel/options.ts";
+import { type Level, rulesOf } from "../../kernel/rules.ts";
 import type { Resource } from "./resources.ts";
 
 /** What a definition can give as `limits`. */
@@ -18,6 +19,8 @@ export interface CallLimits {
   readonly argumentsMax: number;
   /** Whether computing adds to replicated debts. False if the program may take other steps on each machine. */
   readonly isCharged: boolean;
+  /** Whether the epoch lacks the rule `countsEngineWork`. */
+  readonly skipsEngineWork?: boolean;
 }
 
 /** The default limits. Depth and arguments fit into V8's default stack. */
@@ -34,6 +37,11 @@ const KEPT_SIZE_ROOM = 4_000_000;
 /** The limits of a version in an epoch with this parameter `limitsLevel`. */
 export function keptLimitsOf(limits: CallLimits, limitsLevel: number | undefined): CallLimits {
   return limitsLevel === undefined ? limits : { ...limits, sizeRoomMin: KEPT_SIZE_ROOM };
+}
+
+/** The limits with the prices of this feature level. */
+export function limitsAt(limits: CallLimits, level: Level): CallLimits {
+  return rulesOf(level).countsEngineWork ? limits : { ...limits, skipsEngineWork: true };
 }
 
 /** The highest `limits.work`: about a minute. */

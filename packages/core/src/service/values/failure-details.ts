@@ -2,6 +2,7 @@ import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8, isWellFormed } from "../../wire/utf8.ts";
 import { decodeJson, encodeJson, type Json } from "./canonical-json.ts";
 import { snapshotOf } from "./error-snapshots.ts";
+import { freezeClass } from "./freeze-class.ts";
 
 // The text of a failed outcome may end with a line of JSON that has details for programs.
 
@@ -41,6 +42,7 @@ export class DetailedError extends Error {
     Object.defineProperty(this, LAST_LINE, { value: decodeUtf8(encodeJson(details)) });
   }
 }
+freezeClass(DetailedError);
 
 /**
  * The text of a failed outcome, with the details of the error. The text of another error is changed if it

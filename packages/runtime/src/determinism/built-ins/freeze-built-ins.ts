@@ -3,13 +3,13 @@ const STACK_SETTINGS: readonly PropertyKey[] = ["stackTraceLimit", "prepareStack
 
 /**
  * Makes built-in constructors, prototypes and functions unchangeable, for good
- * (docs/adr/service-realm.md). In a realm, modules load after this call and derive classes by assignment.
+ * (docs/adr/service-realm.md). With `loadsLater`, modules load after this call and derive classes by assignment.
  */
-export function freezeBuiltIns(builtIns: Iterable<object>, isRealm = false): void {
+export function freezeBuiltIns(builtIns: Iterable<object>, loadsLater = false): void {
   // Node 20 has no such member until a library sets it.
   if (!("prepareStackTrace" in Error)) Reflect.set(Error, "prepareStackTrace", undefined);
   for (const object of builtIns) {
-    if (isRealm && object instanceof Error) {
+    if (loadsLater && (object === Error.prototype || object instanceof Error)) {
       const type = object.constructor;
       Object.defineProperty(
         object,
@@ -19,7 +19,7 @@ export function freezeBuiltIns(builtIns: Iterable<object>, isRealm = false): voi
     }
     // Freezing this prototype slows `list[list.length] = item` in the realm. Redefining its members would slow `map`,
     // `slice` and spreads tenfold in the whole process.
-    if (isRealm && object === Array.prototype) Object.freeze(object);
+    if (loadsLater && object === Array.prototype) Object.freeze(object);
     else freeze(object);
     restoreFastAccess(object);
   }
@@ -70,10 +70,13 @@ function isOftenShadowed(owner: object, key: PropertyKey): boolean {
 
 /** A member that is read-only on `owner`, while objects that inherit the member can be assigned their own. */
 export function shadowableAccessor(owner: object, key: PropertyKey, get: () => unknown): PropertyDescriptor {
-  function set(this: object, value: unknown): void {
-    if (this === owner)
-      throw new TypeError(`Cannot assign to read only property '${String(key)}' of a built-in`);
-    Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
-  }
+  // Unlike a function, a method has no `prototype` on which a service could leave a value.
+  const { set } = {
+    set(this: object, value: unknown): void {
+      if (this === owner)
+        throw new TypeError(`Cannot assign to read only property '${String(key)}' of a built-in`);
+      Object.defineProperty(this, key, { value, writable: true, enumerable: true, configurable: true });
+    },
+  };
   return { get: Object.freeze(get), set: Object.freeze(set) };
 }

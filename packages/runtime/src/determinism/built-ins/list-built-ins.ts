@@ -14,12 +14,26 @@ let globalNames: readonly string[] | undefined;
 export function listBuiltIns(): ReadonlySet<object> {
   globalNames ??= runInNewContext("Object.getOwnPropertyNames(globalThis)") as string[];
   const names = [...globalNames.filter((name) => !UNPROTECTED_GLOBALS.includes(name)), ...NODE_GLOBALS];
+  return reachableFrom([
+    ...names.map((name) => Reflect.get(globalThis, name)),
+    ...valuesWithUnnamedPrototypes().map(Object.getPrototypeOf),
+    ...stackAccessors(),
+  ]);
+}
+
+/** Each error has the accessors of `stack` as its own member, and all errors share them. */
+export function stackAccessors(): unknown[] {
+  const { get, set } = Reflect.getOwnPropertyDescriptor(new Error("any"), "stack") ?? {};
+  return [get, set];
+}
+
+/** The objects among the roots, and those that their members, accessors and prototypes lead to. */
+export function reachableFrom(roots: readonly unknown[]): ReadonlySet<object> {
   const found = new Set<object>();
   const add = (value: unknown): void => {
     if (Object(value) === value && value !== globalThis) found.add(value as object);
   };
-  for (const name of names) add(Reflect.get(globalThis, name));
-  for (const value of valuesWithUnnamedPrototypes()) add(Object.getPrototypeOf(value));
+  for (const root of roots) add(root);
   // The loop also visits the objects that it adds.
   for (const object of found) {
     add(Object.getPrototypeOf(object));

@@ -39,12 +39,16 @@ export function copyFrames(error: object, copy: object): void {
   if (sites !== undefined) frames.set(copy, sites);
 }
 
-/** A service may catch an error of the replica and read its stack. Returns the function that ends the hiding. */
+/**
+ * A service may catch an error of the replica and read its stack. Returns the function that ends the hiding, and undoes
+ * what the service has set through that error's class.
+ */
 export function beginHidingFrames(): () => void {
-  const { prepareStackTrace } = Error;
+  const { prepareStackTrace, stackTraceLimit } = Error;
   Error.prepareStackTrace = hideFrames;
   return () => {
     Error.prepareStackTrace = prepareStackTrace;
+    Error.stackTraceLimit = stackTraceLimit;
   };
 }
 

@@ -97,7 +97,8 @@ const DIFFERING_FUNCTIONS: readonly (readonly [owner: object, name: string, subs
  * `isActive` may include more code.
  */
 export function installPortableBuiltIns(isActive: IsActive = isInService): Undo {
-  const restorers = replaceIn(() => true, isActive);
+  // A frozen owner has got its members from `installPortableMethods`.
+  const restorers = replaceIn(Object.isExtensible, isActive);
   return () => {
     for (const restore of restorers) restore();
     restoreFastAccess(Math);
@@ -107,7 +108,8 @@ export function installPortableBuiltIns(isActive: IsActive = isInService): Undo 
 /** The part of {@link installPortableBuiltIns} that a service reaches through objects, without naming a global. */
 export function installPortableMethods(): void {
   const isInherited = (owner: object): boolean =>
-    owner === ITERATOR_PROTOTYPE || (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
+    [ITERATOR_PROTOTYPE, Object, Error].includes(owner) ||
+    (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
   replaceIn(isInherited, isInService);
 }
 
@@ -123,10 +125,12 @@ function replaceIn(includes: (owner: object) => boolean, isActive: IsActive): Un
 
 function replaceMember(owner: object, name: string, portable: unknown, isActive: IsActive): Undo {
   const native = Object.getOwnPropertyDescriptor(owner, name);
-  function get(this: unknown): unknown {
-    if (isActive()) return portable;
-    return native?.get === undefined ? native?.value : native.get.call(this);
-  }
+  const { get } = {
+    get(this: unknown): unknown {
+      if (isActive()) return portable;
+      return native?.get === undefined ? native?.value : native.get.call(this);
+    },
+  };
   Object.defineProperty(owner, name, { ...shadowableAccessor(owner, name, get), configurable: true });
   return () => (native ? Object.defineProperty(owner, name, native) : Reflect.deleteProperty(owner, name));
 }

@@ -1,6 +1,7 @@
 // Applies the limits of a call to a user's functions, also in background steps.
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
+import { freezeClass } from "@destiny/core/service/values/freeze-class";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { sizeMeter } from "../../determinism/built-ins/size-meter.ts";
 import { throwingSnapshot } from "./counted-errors.ts";
@@ -51,16 +52,21 @@ export function runStep<Result>(
 /** The guard of a realm: a function that has reached a limit fails, whatever it returns. */
 export function countingGuard(inner: FunctionGuard): FunctionGuard {
   const pure = checked(inner.pure);
-  return Object.freeze({
+  const guard: FunctionGuard = {
     ...inner,
     call: checked(inner.call),
     pure: (code) =>
       step === undefined || meter.call !== undefined ? pure(code) : inStep(step, () => pure(code)),
-    count: countSteps,
+    count(steps) {
+      meter.accesses += 1;
+      countSteps(steps);
+    },
     countSize: countSizeSteps,
     countsSizes: () => meter.call !== undefined,
     isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
-  } satisfies FunctionGuard);
+  };
+  freezeClass(guard);
+  return guard;
 }
 
 function checked(run: FunctionGuard["call"]): FunctionGuard["call"] {

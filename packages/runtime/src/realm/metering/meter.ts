@@ -49,10 +49,14 @@ export const meter: {
   sizeSteps: number;
   /** The steps of Destiny's own functions that have fitted into {@link OWN_MARGIN}. */
   ownSteps: number;
+  /** The size steps that the next feature level would add. They decide no result. */
+  skippedSteps: number;
   /** So many size steps take nothing from `stepsMax`. */
   sizeRoom: number;
   stepsMax: number;
   depth: number;
+  /** How often Destiny's code has accessed the state or a value for the running or the last call. */
+  accesses: number;
   limits: CallLimits;
   /** Absent while modules load, in `initial` and in `convert`, where only depth and arguments are limited. */
   call: CountedCall | undefined;
@@ -64,9 +68,11 @@ export const meter: {
   steps: 0,
   sizeSteps: 0,
   ownSteps: 0,
+  skippedSteps: 0,
   sizeRoom: Number.POSITIVE_INFINITY,
   stepsMax: Number.POSITIVE_INFINITY,
   depth: 0,
+  accesses: 0,
   limits: LIMITS_OUTSIDE_CALLS,
   call: undefined,
   isInstrumented: false,
@@ -100,6 +106,7 @@ export class CountedCall {
 
   /** Counts all code for this call, until {@link end}. */
   begin(): void {
+    meter.accesses = 0;
     begin(this, this.#limits);
   }
 
@@ -129,7 +136,8 @@ export class CountedCall {
     const withSizes = units + meter.sizeSteps / STEPS_PER_UNIT;
     usage.workShare = Math.min(1, shareOfLimit(this.#limits, units, withSizes));
     usage.units = units;
-    usage.withSizes = withSizes;
+    // A raise compares this number with the limit.
+    usage.withSizes = withSizes + meter.skippedSteps / STEPS_PER_UNIT;
   }
 }
 
@@ -153,6 +161,7 @@ function begin(call: CountedCall | undefined, limits: CallLimits): void {
   meter.steps = 0;
   meter.sizeSteps = 0;
   meter.ownSteps = 0;
+  meter.skippedSteps = 0;
   meter.sizeRoom = sizeRoomOf(limits) * STEPS_PER_UNIT;
   meter.depth = 0;
   meter.stepsMax = call?.stepsMax ?? Number.POSITIVE_INFINITY;

@@ -8,7 +8,12 @@ import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
 
 /** A service with one command for each body, outside strict mode. A call also increments `state.calls`. */
-function serviceOf(bodies: readonly string[], members = "version: 1", isCounted = true) {
+function serviceOf(
+  bodies: readonly string[],
+  members = "version: 1",
+  isCounted = true,
+  level = NEWEST_FEATURE_LEVEL,
+) {
   const content = `const { defineService } = require("destiny"); let kept = 0;
     const nest = (n, value = []) => { while (n--) value = [value]; return value; };
     const bodies = [${bodies.map((body) => `function (n, state) { ${body} }`).join(",\n")}];
@@ -16,7 +21,7 @@ function serviceOf(bodies: readonly string[], members = "version: 1", isCounted 
       commands: { run: (state, [at, n]) => (state.calls += 1, bodies[at](n, state)) }, queries: { calls: (state) => state.calls } });`;
   const program = new RealmProgram(packagedProgram(content));
   const service = new RealmService({ program, place: 0, rules: { allowsEnvironment: false, isCounted } });
-  service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
+  service.state.setFeatureLevel?.(level);
   const work = { units: 0 };
   function run(body: string, n = 0, isOrdered = true): unknown {
     work.units = 0;
@@ -213,10 +218,19 @@ test("computing is work outside the order, and inside it unless the environment 
 });
 
 test("the costs stay as they are, because they decide results", () => {
-  const steps = ORDINARY.map((body) => {
-    counted().run(body, 0, false);
-    return Math.round(100 * counted().work.units);
-  });
+  const stepsOf = ({ run, work }: ReturnType<typeof serviceOf>): number[] =>
+    ORDINARY.map((body) => {
+      run(body, 0, false);
+      return Math.round(100 * work.units);
+    });
+  const steps = stepsOf(serviceOf(ORDINARY, undefined, true, 9));
+  // Level 10 counts the nodes of generated code.
+  expect(stepsOf(counted()).filter((each, at) => each !== steps[at])).toMatchInlineSnapshot(`
+    [
+      34874,
+      63013,
+    ]
+  `);
   expect(steps.join(" ")).toMatchInlineSnapshot(
     `"2558 2457 2574 10328 32914 26649 53493 2724 11105 11019 11047 11004 2780 2948 4769 6777 2679360 10406411 4781420 4991 3755 2748 4243 3546 6147 2815 2749 3096 2726 3932 3684 109002 11219 11083 1509847 9122500"`,
   );

@@ -4,8 +4,12 @@ import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-j
 import { packagedProgram } from "@destiny/testkit/packaged-program";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { usePortablePowers } from "../../determinism/portable/portable-powers.ts";
 import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
+
+// The plain code then has the powers of the counted code.
+usePortablePowers();
 
 const PLAIN = { isCounted: false };
 const COUNTED = { isCounted: true };
@@ -98,6 +102,14 @@ const k = "a"; return [({ a, ...b }) => 1, ({ a = 1, ...b }) => 1, ({ "a-b": a, 
 for (const { a, ...b } of [null]);
 const a = new Proxy([NaN, 0, , "a"], {}); return [NaN, -0, undefined, "a", 1].map((each) => a.includes(each))
 let f; return f()
+const log = [], of = (a) => ({ valueOf: () => (log.push(String(a)), a) }); return [of(2) ** of("3"), String(of(2n) ** 3n), 2 ** 3 ** 2, null ** null, log]
+return 2n ** 2
+return Symbol() ** 2
+let a = 2, o = { b: [3] }; (a) **= a **= 2; o.b[a = 0] **= 2; return [a, o, o?.b[0] ** 2]
+const a = 2; a **= 2
+const o = { __proto__: { a: 3 }, m(k) { super.a **= 2; super[k] **= k.length + 2; return this.a } }; return o.m("a")
+function* g() { let a = 2; a **= yield; return a ** (yield) } const i = g(); i.next(); i.next(3); return i.next(2)
+const a = 2; return [...a ** 2]
 const a = 1; return ((_ = eval("var a = " + 2), b = a) => b)()
 const a = [NaN, 0, , "a", text(50), "b", text(50)]; return [NaN, -0, undefined, "a", "", text(50), text(49) + 2].flatMap((each) => [undefined, 4, -1, 99, "5", NaN].map((at) => [a.includes(each, at), a.indexOf(each, at)]))
 return [["", "a", "ab", "x"].flatMap((each) => ["abaab".split(each), "abaab".split(each, 2), "abaab".replace(each, "$&$&"), "abaab".replaceAll(each, "-")]), Math.max(...list(20)), [1, -0, 0.5, null].join()]
@@ -117,7 +129,7 @@ test.each(ORDINARY)("counting sizes changes no result or message: %s", (body) =>
 const FORMS = {
   T: "x y R.n R[E] (R.n) R.s R.length".split(" "),
   R: "o o R.o R.f(E) R[(E,'f')](E) f(E,E) (R?.o) (R.f)(E) R.valueOf() (E,R)".split(" "),
-  E: `x y 2 'n' T (E+E) (E+E+E-E+E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (y=y+E+E) (T*=E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
+  E: `x y 2 'n' T (E+E) (E+E+E-E+E+E) (E-E*E) (E<E) (E===E) (E==E) (E>>E) (T+=E) (y=y+E+E) (T*=E) (T**=E) ((E)**E) (T=E) (T??=E) (T++) (--T) (-E) \`\${E}\${E}\`
     R?.f(E).n R.u?.f(E).n R.f?.(E)?.[E] R.u?.(E).o.f(E) R?.o?.valueOf().s.charAt(E) f?.(E).n (E\tin\tR) Math.max(E,E)
     (delete\tR?.[E]) ((a=E)=>a+E)() (new\t(class{a=E})).a [...[E]][0] ({[E]:E}).n`.split(/[ \n]+/),
 };

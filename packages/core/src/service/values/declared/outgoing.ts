@@ -1,4 +1,5 @@
 import { decodeJson, type Json } from "../canonical-json.ts";
+import { freezeClass } from "../freeze-class.ts";
 import { applySchema, type StandardSchema } from "../standard-schema.ts";
 import { watchDeclared } from "./declared-schema.ts";
 import { plainValueIn, type SealedPlace, sealedPlacesOf } from "./sealed-places.ts";
@@ -8,6 +9,7 @@ import { notSent } from "./what-has-left.ts";
 export class UnsealedError extends Error {
   override readonly name = "UnsealedError";
 }
+freezeClass(UnsealedError);
 
 const knownPlaces = new WeakMap<StandardSchema, readonly SealedPlace[]>();
 

@@ -1,6 +1,7 @@
 // The members of the language that versions of V8 implement differently. In the realm, all follow the standard.
 import { types } from "node:util";
-import { replaceNative } from "../metering/generated-functions.ts";
+import { PORTABLE_MATH } from "../../../determinism/portable/portable-math.ts";
+import { replaceNative, substituteNative } from "../metering/generated-functions.ts";
 
 /** Runs before a built-in. It may throw, or convert the arguments in place. */
 type Preparation = (self: unknown, args: unknown[]) => void;
@@ -22,6 +23,7 @@ function convertToNumbers(args: unknown[], count: number): void {
 
 /** To be called before the built-ins are frozen and priced. */
 export function alignEngine(): void {
+  for (const [name, compute] of Object.entries(PORTABLE_MATH)) substituteNative(Math, name, compute);
   // For an invalid date, Node 20 converts only the first argument.
   for (const part of ["Month", "Hours", "Minutes", "Seconds"])
     for (const name of [`set${part}`, `setUTC${part}`]) {

@@ -2,31 +2,37 @@
 import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import { withoutInsertions } from "../../../instrumentation/insertions.ts";
 import { instrument } from "../../../instrumentation/instrument.ts";
-import { hasCommonSyntax } from "../../../instrumentation/syntax.ts";
+import { countCommonNodes } from "../../../instrumentation/syntax.ts";
 import { countSizeSteps, meter } from "../../metering/meter.ts";
+import { chargeEngine } from "../prices/sizes.ts";
 import { charge } from "./counters.ts";
 
 const COMPILATION_STEPS = 5_000;
 const CHARACTER_STEPS = 20;
+/** Formulas have five times as many nodes of syntax for their length as other code, and each node gets a counter. */
+const NODE_STEPS = 700;
 const KEPT_LENGTH_MAX = 16_384;
 const INVALID_CODE = "the code is not valid in ECMAScript 2024";
 
 /** Each evaluation of a program generates the same sources again. */
-const kept = new BoundedMap<string, string>(512);
+const kept = new BoundedMap<string, { readonly nodes: number; readonly counted: string }>(512);
 
 /** The source that an instrumented program evaluates in place of this one. */
 export function countedSource(source: unknown): unknown {
   if (typeof source !== "string") return source;
   charge(COMPILATION_STEPS + CHARACTER_STEPS * source.length);
   countSizeSteps(2 * COMPILATION_STEPS + 6 * CHARACTER_STEPS * source.length);
-  if (kept.get(source) === undefined && !hasCommonSyntax(source)) throw new SyntaxError(INVALID_CODE);
-  const counted = kept.get(source) ?? instrument(source);
-  if (source.length <= KEPT_LENGTH_MAX) kept.set(source, counted);
+  const known = kept.get(source);
+  const nodes = known?.nodes ?? countCommonNodes(source);
+  if (nodes === undefined) throw new SyntaxError(INVALID_CODE);
+  chargeEngine(NODE_STEPS * nodes - 7 * CHARACTER_STEPS * source.length);
+  const counted = known?.counted ?? instrument(source);
+  if (source.length <= KEPT_LENGTH_MAX) kept.set(source, { nodes, counted });
   return counted;
 }
 
 /** An older Node refuses newer syntax before the source is counted, so a newer Node must not count it either. */
-function generated(make: () => object, counted: (made: object) => object): object {
+function generated(texts: readonly unknown[], make: () => object, counted: (made: object) => object): object {
   let before = { steps: 0, sizeSteps: 0 };
   let made: object | undefined;
   try {
@@ -36,8 +42,14 @@ function generated(make: () => object, counted: (made: object) => object): objec
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error;
     if (made !== undefined) Object.assign(meter, before);
+    chargeRefused(texts);
     throw new SyntaxError(INVALID_CODE);
   }
+}
+
+/** Whichever parser has refused the code, the price is that of the slower one. */
+function chargeRefused(texts: readonly unknown[]): void {
+  for (const text of texts) if (typeof text === "string") chargeEngine(3 * CHARACTER_STEPS * text.length);
 }
 
 const natives = new Map<unknown, unknown>();
@@ -48,7 +60,11 @@ export function replaceNative(
   name: string,
   handler: ProxyHandler<FunctionConstructor>,
 ): object {
-  const value = new Proxy(Reflect.get(owner, name), handler);
+  return substituteNative(owner, name, new Proxy(Reflect.get(owner, name), handler));
+}
+
+/** As {@link replaceNative}, for any function. */
+export function substituteNative(owner: object, name: string, value: object): object {
   natives.set(value, Reflect.get(owner, name));
   Object.defineProperty(owner, name, { value });
   return value;
@@ -63,8 +79,8 @@ export function instrumentGeneratedFunctions(): void {
       ? Object.setPrototypeOf(evaluate(countedSource(`(${textOf.call(made)})`)), Object.getPrototypeOf(made))
       : made;
   const constructing: ProxyHandler<FunctionConstructor> = {
-    apply: (native, _, args) => generated(() => native(...args), counted),
-    construct: (...given) => generated(() => Reflect.construct(...given), counted),
+    apply: (native, _, args) => generated(args, () => native(...args), counted),
+    construct: (...given) => generated(given[1], () => Reflect.construct(...given), counted),
   };
   Object.assign(globalThis, { Function: replaceNative(Function.prototype, "constructor", constructing) });
   for (const example of [function* () {}, async () => {}, async function* () {}])

@@ -1,9 +1,15 @@
 // V8 hashes numbers without a seed, and long texts by their length alone. So a client can choose keys that collide,
 // and each access then compares its key with all of them.
+import { meter } from "../../metering/meter.ts";
 import { wordsOf } from "./big-integers.ts";
+import { DeletedEntries } from "./deleted-entries.ts";
 import { read } from "./joined-texts.ts";
-import { chargeSize, lengthOf, perCall, STEPS } from "./sizes.ts";
+import { chargeEngine, chargeSize, lengthOf, perCall, STEPS } from "./sizes.ts";
 
+/** What an access has learnt of its key. */
+export type Outcome = "absent" | "found" | "deleted";
+
+/** What a call with `skipsEngineWork` knows of a table. */
 interface Deletions {
   readonly count: number;
   readonly lastKey: unknown;
@@ -16,11 +22,13 @@ const HASHED_LENGTH_MAX = 16_383;
 const BUCKETS = 1_024;
 /** In a smaller table, collisions cost little. */
 const SMALL_TABLE = 64;
+/** Passing a deleted entry. */
+const DELETED_STEPS = 0.3;
 
 const longKeys = perCall(() => new Map<number, Set<string>>());
 /** For each large map or set, how many numbers it has taken into each bucket. */
 const bucketsByTable = new WeakMap<object, Uint32Array>();
-/** V8 keeps a table's deleted entries until it next rebuilds the table. */
+const deletedByTable = new WeakMap<object, DeletedEntries>();
 const deletionsByTable = new WeakMap<object, Deletions>();
 const bits = new DataView(new ArrayBuffer(8));
 
@@ -40,7 +48,7 @@ export function chargeTextKey(key: string): void {
 export function chargeKey(table: object, key: unknown, sizeBefore: number, size: number): void {
   const added = size - sizeBefore;
   if (added > 0) chargeSize(STEPS.entry);
-  if (added !== 0 && size >= SMALL_TABLE) noteChange(table, size, key, added);
+  if (added !== 0 && size >= SMALL_TABLE && meter.limits.skipsEngineWork) noteChange(table, size, key, added);
   if (typeof key === "string") return chargeTextKey(key);
   if (typeof key !== "number" && typeof key !== "bigint") return;
   const compared = typeof key === "number" ? 1 : 2 + wordsOf(key) / 4;
@@ -53,7 +61,32 @@ export function chargeKeys(keys: Iterable<unknown>, table: object = {}): void {
   for (const key of keys) chargeKey(table, key, size, ++size);
 }
 
-/** A key that is deleted and added again collides with its own deleted entries. */
+/** Passing the deleted entries of a table that has `size` entries after the access. */
+export function chargeDeleted(table: object, key: unknown, size: number, outcome: Outcome): void {
+  if (size < SMALL_TABLE) return;
+  let deleted = deletedByTable.get(table);
+  if (deleted === undefined) {
+    if (outcome !== "deleted") return;
+    deleted = new DeletedEntries();
+    deletedByTable.set(table, deleted);
+  }
+  const bucket = bucketOf(key);
+  // Numbers that do not collide are spread over all buckets, of which a large table has more than this model.
+  const spread =
+    typeof bucket === "number" && bucket >= 0 ? Math.min(2 * deleted.total, 12 * size) / BUCKETS : 0;
+  chargeEngine(DELETED_STEPS * (deleted.passedBy(bucket, key, size, outcome !== "absent") - spread));
+  if (outcome !== "deleted") return;
+  chargeEngine(STEPS.entry + STEPS.object);
+  deleted.add(bucket, key, size);
+}
+
+/** A name for all keys that a client can put into one bucket with this key. */
+function bucketOf(key: unknown): unknown {
+  if (typeof key === "number" || typeof key === "bigint") return hashOf(key) & (BUCKETS - 1);
+  return typeof key === "string" && key.length > HASHED_LENGTH_MAX ? -key.length : key;
+}
+
+/** Sees the deleted entries of a key only if no other key is deleted before it is added again. */
 function noteChange(table: object, size: number, key: unknown, added: number): void {
   const deletions = deletionsByTable.get(table);
   if (added < 0) {
@@ -71,7 +104,10 @@ function noteChange(table: object, size: number, key: unknown, added: number): v
 
 /** Skipping the deleted entries at the beginning of a map or set. */
 export function skippingSteps(table: unknown): number {
-  return Math.min(deletionsByTable.get(table as object)?.count ?? 0, lengthOf(table)) / 6;
+  const count = meter.limits.skipsEngineWork
+    ? deletionsByTable.get(table as object)?.count
+    : deletedByTable.get(table as object)?.total;
+  return Math.min(count ?? 0, lengthOf(table)) / 6;
 }
 
 function collisions(table: object, size: number, key: number | bigint, added: number): number {
@@ -91,6 +127,7 @@ function collisions(table: object, size: number, key: number | bigint, added: nu
 export function forgetKeys(table: object): void {
   bucketsByTable.delete(table);
   deletionsByTable.delete(table);
+  deletedByTable.delete(table);
 }
 
 /** Thomas Wang's functions for 32 and for 64 bits, which V8 uses. */

@@ -1,5 +1,5 @@
 import { isProxy } from "node:util/types";
-import { chargeKey, forgetKeys, skippingSteps } from "./hash-keys.ts";
+import { chargeDeleted, chargeKey, forgetKeys, type Outcome, skippingSteps } from "./hash-keys.ts";
 import { isIterable, watched } from "./iteration.ts";
 import { read } from "./joined-texts.ts";
 import { chargedKeys, indexed, listingSteps, name, roomSteps, store } from "./members.ts";
@@ -40,6 +40,18 @@ const assigning = before((_, [owner, key, value]) => {
   return STEPS.entry;
 });
 
+/** A global that cannot be deleted would outlast the checkpoint. */
+const defining: Price = (builtIn, self, args) => {
+  const [owner, key, described] = args;
+  const isAdded =
+    owner === globalThis && Reflect.getOwnPropertyDescriptor(owner, key as string)?.configurable !== false;
+  return assigning(
+    builtIn,
+    self,
+    isAdded ? [owner, key, { ...Object(described), configurable: true }] : args,
+  );
+};
+
 /** For a built-in that lists the members of its first argument. */
 function listing(steps: number, firstName = (list: unknown[]): unknown => list[0]): Price {
   return (builtIn, self, [given]) => {
@@ -65,9 +77,17 @@ const locking = before((_, [given]) => {
 const accessing: Price = (builtIn, self, args) => {
   const size = lengthOf(self);
   const result = apply(builtIn, self, [read(args[0]), args[1]]);
-  chargeKey(self as Table, args[0], size, lengthOf(self));
+  const sizeAfter = lengthOf(self);
+  chargeKey(self as Table, args[0], size, sizeAfter);
+  chargeDeleted(self as Table, args[0], sizeAfter, outcomeOf(sizeAfter - size, result));
   return result;
 };
+
+function outcomeOf(added: number, result: unknown): Outcome {
+  if (added < 0) return "deleted";
+  return added > 0 || result === undefined || result === false ? "absent" : "found";
+}
+
 const { add } = Set.prototype;
 const addTo = (set: Set<unknown>, key: unknown): unknown => accessing(add as BuiltIn, set, [key]);
 
@@ -136,7 +156,7 @@ export const OBJECT_PRICES: PriceList = {
     }),
     hasOwn: naming(1, 2),
     getOwnPropertyDescriptor: naming(1, 2 * STEPS.object),
-    defineProperty: assigning,
+    defineProperty: defining,
     "keys getOwnPropertyNames": listing(STEPS.item),
     values: listing(10, () => "name"),
     entries: listing(STEPS.entry, ([entry]) => Object(entry)[0]),
@@ -172,7 +192,8 @@ export const OBJECT_PRICES: PriceList = {
     "getPrototypeOf isExtensible": null,
     "get has": naming(1, 2),
     "deleteProperty getOwnPropertyDescriptor": naming(1, 2 * STEPS.object),
-    "set defineProperty": assigning,
+    set: assigning,
+    defineProperty: defining,
     ownKeys: listing(10),
     setPrototypeOf: fixed(400),
     preventExtensions: locking,

@@ -1,8 +1,9 @@
 // The prices of conversions and of operators. Instrumented code skips them for two numbers.
 import { isDate, isNativeError, isProxy, isRegExp, isStringObject } from "node:util/types";
+import { isQuickPower, pow } from "../../../determinism/portable/math/powers.ts";
 import { digitSteps, productSteps, wordSteps, wordsOf } from "./big-integers.ts";
 import { read } from "./joined-texts.ts";
-import { chargeSize, lengthOf, STEPS, V8_MESSAGE_MAX } from "./sizes.ts";
+import { chargeEngine, chargeSize, lengthOf, STEPS, V8_MESSAGE_MAX } from "./sizes.ts";
 
 /** The conversion of an object. A list and a service's own method count their work themselves. */
 function objectSteps(value: unknown): number {
@@ -109,6 +110,22 @@ function powerSteps(base: bigint, exponent: bigint): number {
   const bits = size < 0x1_0000_0000 ? 32 - Math.clz32(size - 1) : 64 * wordsOf(base);
   const words = (bits * Number(exponent)) / 64;
   return 30 + (bits === 1 ? wordSteps(words) : 3 * productSteps(words / 2, words / 2));
+}
+
+/** A power of two numbers that is not quick. */
+const POWER_STEPS = 16;
+
+/** A number or a BigInt, as an operator makes it of its operand. */
+const operandOf = (value: unknown): number | bigint =>
+  typeof value === "number" || typeof value === "bigint" ? value : -(-(value as number));
+
+/** `base ** exponent`, with one result on every engine. */
+export function raise(base: unknown, _: unknown, exponent: unknown): number | bigint {
+  const x = operandOf(base);
+  const y = operandOf(exponent);
+  if (typeof x !== "number" || typeof y !== "number") return (x as bigint) ** (y as bigint);
+  if (!isQuickPower(x, y)) chargeEngine(POWER_STEPS);
+  return pow(x, y);
 }
 
 /** What `instrumentation/priced-operators.ts` calls with two operands. */

@@ -2,7 +2,7 @@ import { skippingSteps } from "./hash-keys.ts";
 import { chargeListing, isIterable, listed, passed, rests, returned, watched } from "./iteration.ts";
 import { appended, joined, read } from "./joined-texts.ts";
 import { copied, defined, enumerated, indexed, name, resized, store } from "./members.ts";
-import { equality, numeric, OPERATORS, printed } from "./operators.ts";
+import { equality, numeric, OPERATORS, printed, raise } from "./operators.ts";
 import { constructed, method, priced } from "./priced-functions.ts";
 import { chargeSize, STEPS } from "./sizes.ts";
 
@@ -15,6 +15,7 @@ export const PRICES_RUNTIME: object = {
   constructed,
   numeric,
   printed,
+  raise,
   joined,
   appended,
   read,

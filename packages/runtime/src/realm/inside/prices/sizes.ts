@@ -40,6 +40,12 @@ export function chargeSize(steps: number): void {
   if (meter.sizeSteps > meter.sizeRoom) countSteps(0);
 }
 
+/** As {@link chargeSize}, for work of the rule `countsEngineWork`. Without that rule, only the operator learns of it. */
+export function chargeEngine(steps: number): void {
+  if (!meter.limits.skipsEngineWork) chargeSize(steps);
+  else if (steps > 0) meter.skippedSteps += Math.ceil(steps);
+}
+
 /** Returns a function that gives each call a value of its own. No count may depend on an earlier call. */
 export function perCall<Value>(make: (earlier?: Value) => Value): () => Value {
   let call: unknown = null;
