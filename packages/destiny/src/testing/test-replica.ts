@@ -51,6 +51,8 @@ import { installPortableBuiltIns } from "@destiny/runtime/determinism/portable/p
 import { sourceOf } from "@destiny/runtime/placement/module-sources";
 import { inScope } from "@destiny/runtime/program/command-scope";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
+import { refusingLateErrors } from "@destiny/runtime/realm/late-rejections";
+import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { DroppedReferences } from "./dropped-references.ts";
 import { TestQuota } from "./test-quota.ts";
 import { TestedVersion } from "./tested-version.ts";
@@ -323,8 +325,11 @@ export class TestReplica {
       const restoreConsole = unguardConsole();
       const saved = new SavedBuiltIns();
       this.#builtIns = saved;
+      const service = this.#service;
       try {
-        return run();
+        return service instanceof RealmService
+          ? refusingLateErrors(service.version.program.realm, run)
+          : run();
       } finally {
         try {
           saved.refuseChanges();
