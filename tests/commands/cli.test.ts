@@ -120,6 +120,7 @@ const WRONG_USAGES: readonly [string[], RegExp][] = [
     ["status", "--dir", "FOLDER/empty"],
     /no cluster in .*: to start one, (npx )?destiny up --dir .* --program FILE/,
   ],
+  [["import-etcd", "http://etcd.invalid:2379", "--key", "FOLDER/none.key"], /in clear.*--without-tls/],
   [["gateway", "--dir", "FOLDER/cluster"], /Give --key FILE, or --sign-in FILE/],
   [["gateway", "--sign-in", "a.json", "--etcd", "127.0.0.1:0"], /--sign-in.* cannot be used with .*--etcd/],
   [["init"], /required option '--dir <folder>'/],
