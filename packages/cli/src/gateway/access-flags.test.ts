@@ -23,6 +23,7 @@ test("a gateway with a key has a lasting token, unless a flag says how callers a
   const read = (): string => readFileSync(tokenFileOf(flags) ?? "", "utf8");
   expect(read()).toMatch(/^[0-9a-f]{64}\n$/);
   expect(read()).toBe(read());
+  expect(tokenFileOf({ ...flags, certFile: "tls.crt" }), "TLS alone checks no caller").toBeDefined();
   expect(readdirSync(folder)).toEqual([".gitignore", "org.key.token"]);
   expect(statSync(join(folder, "org.key.token")).mode & 0o777).toBe(0o600);
   expect(() => tokenFileOf({ listen, key: join(folder, "missing", "org.key") })).toThrow("--token-file");

@@ -1,6 +1,5 @@
 import { Command } from "commander";
 import { expect, test } from "vitest";
-import { checkExposure } from "./listen-address.ts";
 import { type TlsFlags, tlsFilesOf, tlsOptions } from "./tls-flags.ts";
 
 function parse(line: string): TlsFlags {
@@ -22,10 +21,4 @@ test.each([
 
 test("--client-cert-auth=false alone turns no TLS on", () => {
   expect(tlsFilesOf(parse("--client-cert-auth=false"))).toBeUndefined();
-});
-
-test("beyond loopback, client certificates replace the token, and TLS alone does not", () => {
-  const check = (line: string) => () => checkExposure("--listen", { host: "0.0.0.0", port: 1 }, parse(line));
-  expect(check("--cert-file c --key-file k")).toThrow("would let other machines act");
-  expect(check("--cert-file c --key-file k --trusted-ca-file a")).not.toThrow();
 });
