@@ -1,6 +1,7 @@
 import type { HttpExposure } from "@destiny/node/configuration/addresses";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
 import { Option } from "commander";
+import { withShownDefault } from "./options.ts";
 
 const EXPOSURES = ["loopback", "exposed", "off"];
 
@@ -11,9 +12,10 @@ export function httpOption(): Option {
 
 /** `--status`: who reaches the status listeners. */
 export function statusOption(): Option {
-  return new Option("--status <who>", "who reaches the read-only status listeners")
-    .choices(EXPOSURES)
-    .default(undefined, "exposed; off on 127.0.0.1, where the gateways do");
+  const option = new Option("--status <who>", "who reaches the read-only status listeners").choices(
+    EXPOSURES,
+  );
+  return withShownDefault(option, "exposed; off on 127.0.0.1, where the gateways do");
 }
 
 /** `--relay-only`: the gateways do nothing with their own keys, which is the default. */

@@ -41,6 +41,12 @@ export function replicasOption(): Option {
   return new Option("-n, --replicas <n>", "how many replicas").argParser(whole(1, REPLICAS_MAX));
 }
 
+/** Names a default in the help, without giving the option a value. */
+export function withShownDefault(option: Option, shown: string): Option {
+  option.description += ` (default: ${shown})`;
+  return option;
+}
+
 /** `--slow`: the parameter c of SBFT. */
 export function slowOption(): Option {
   return new Option(

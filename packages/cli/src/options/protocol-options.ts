@@ -11,7 +11,7 @@ import {
 import { COMPOSITIONS, type Composition } from "@destiny/core/own/definition";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
-import { replicasOption } from "./options.ts";
+import { replicasOption, withShownDefault } from "./options.ts";
 
 type Use = "simulation" | "cluster";
 
@@ -31,13 +31,13 @@ export function protocolOrFileOption(named: readonly ProtocolFacts[] = CATALOGUE
 
 /** `--protocol` of a new cluster. The default is only shown, because an existing cluster or an export has its own. */
 export function clusterProtocolOption(): Option {
-  return protocolOrFileOption().default(undefined, DEFAULT_PROTOCOL);
+  return withShownDefault(protocolOrFileOption(), DEFAULT_PROTOCOL);
 }
 
 /** `--replicas` of a new cluster. The default is only shown, because it depends on the protocol. */
 export function clusterSizeOption(): Option {
   const usual = `${defaultReplicas(DEFAULT_PROTOCOL)}, or ${defaultReplicas("destiny")} with trusted signers`;
-  return replicasOption().default(undefined, usual);
+  return withShownDefault(replicasOption(), usual);
 }
 
 /**

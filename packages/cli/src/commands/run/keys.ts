@@ -36,7 +36,7 @@ import {
   relayOnlyOption,
   statusOption,
 } from "../../options/exposure-options.ts";
-import { jsonOption, portOption, programOption } from "../../options/options.ts";
+import { jsonOption, portOption, programOption, withShownDefault } from "../../options/options.ts";
 import { originOption, protocolOption } from "../../options/replica-options.ts";
 import { shellWord } from "../../output/command-name.ts";
 import { UsageError } from "../../output/failure.ts";
@@ -97,7 +97,7 @@ export function keysCommand(): Command {
         "make a founding card, for a new cluster that destiny assemble will make",
       ).conflicts(["cluster", "program"]),
     )
-    .addOption(protocolOption().default(undefined, `${DEFAULT_PROTOCOL}; only with --founding`))
+    .addOption(withShownDefault(protocolOption(), `${DEFAULT_PROTOCOL}; only with --founding`))
     .addOption(
       new Option(
         "--certificates <kind>",
