@@ -9,7 +9,7 @@ type Schema = z.core.JSONSchema.JSONSchema;
 
 /** The texts of a description that give no key a right. `key` stands for the names in a record. */
 const WITHOUT_KEYS = [
-  /^(identity|name|protocol|programDigest|founding)$/,
+  /^(identity|name|protocol|programDigest|founding|foundingDigest)$/,
   /^(start\.(state|exportedFrom)|service\.(name|version)|protocolFile\.digest)$/,
   /^replicas\.((mesh|client|http|status)\.host|certificate\.pem)$/,
   /^schemes\.\w+\.members\.proof$/,

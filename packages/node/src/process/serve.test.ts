@@ -21,6 +21,7 @@ describe("a cluster of three", () => {
       basePort: undefined,
       admission: [],
       status: "loopback",
+      relayOnly: false,
     });
     const log = openLog({ level: "silent" });
     replicas = await Promise.all(

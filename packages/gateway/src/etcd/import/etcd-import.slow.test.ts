@@ -135,7 +135,8 @@ test.each<[string, (prepared: Prepared) => unknown]>([
   ],
   [
     "was written",
-    ({ from, source }) => vi.spyOn(source, "grantedTtl").mockImplementation(() => from.ask("kv/put", A)),
+    ({ from, source }) =>
+      vi.spyOn(source, "grantedTtl").mockImplementation(() => from.ask("kv/put", A).then(() => int64(60))),
   ],
 ])("an import is refused before any change: %s", async (cause, arrange) => {
   const prepared = await prepare();
@@ -171,7 +172,9 @@ test("without --replace, a key that a client writes during the checks ends the i
   const { to, source, options, run } = await prepare();
   options.replaces = false;
   await to.ask("kv/deleterange", ALL);
-  vi.spyOn(source, "grantedTtl").mockImplementationOnce(() => to.ask("kv/put", { key: btoa("late") }));
+  vi.spyOn(source, "grantedTtl").mockImplementationOnce(() =>
+    to.ask("kv/put", { key: btoa("late") }).then(() => int64(60)),
+  );
   await expect(run()).rejects.toThrow(/not empty.*Nothing was changed/);
   expect((await to.ask("kv/range", ALL)).kvs).toMatchObject([{ key: btoa("late") }]);
 });
