@@ -33,6 +33,7 @@ const OPEN: Record<OpenName, Survey> = {
   http: surveyOf({}, [false, true, false, false]),
   quota: surveyOf({ parameters: unlimited }),
   protocol: surveyOf({ protocol: "destiny" }),
+  founding: surveyOf({ founding: { acme: 100 } }),
 };
 
 test.each(OPEN_NAMES)("a raise waits for a decision about %s, which its change file carries", (name) => {

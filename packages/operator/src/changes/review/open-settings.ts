@@ -42,13 +42,19 @@ const OPENINGS: Record<OpenName, (genesis: Genesis, ports: KeylessPorts | undefi
       text: `${genesis.protocol} with embedded signers survives no intruder`,
       remedy: "destiny export, and a restore with --protocol dqpbft on at least 4 replicas",
     },
+  founding: ({ founding, foundingDigest }) =>
+    founding !== undefined &&
+    foundingDigest === undefined && {
+      text: "strangers can read the founding data",
+      remedy: "after the raise, destiny export and a restore, because the cluster's identity covers that data",
+    },
 };
 
 /** The word for a setting in `--keep-open`. */
 export type OpenName = (typeof OPEN_NAMES)[number];
 
 /** All words of `--keep-open`. */
-export const OPEN_NAMES = ["anyone", "history", "http", "quota", "protocol"] as const;
+export const OPEN_NAMES = ["anyone", "history", "http", "quota", "protocol", "founding"] as const;
 
 /** A setting that is open. */
 export interface OpenSetting extends Opening {
