@@ -215,7 +215,7 @@ test("everyday patterns have V8's results and the recorded counts", () => {
     return Math.round(units);
   });
   expect(counts.join(" ")).toMatchInlineSnapshot(
-    `"541 643 504 428 437 988 660 475 577 639 3630 16872 527 5559"`,
+    `"577 673 539 487 492 988 685 511 626 691 3703 16924 598 5639"`,
   );
 });
 
