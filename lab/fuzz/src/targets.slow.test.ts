@@ -12,6 +12,7 @@ const UNFUZZED = [
   "core/key-value/pending-deletion: decodeDeletion",
   "core/replica/execution/time/time-record: decodeTime",
   "core/service/collections/stored-entry: decodeEntry",
+  "core/service/plain-state/state-json: decodeStateJson",
   // A target reaches these through their callers, or has the decoder that they call.
   "core/replica/state/events/event-questions: decodeAll",
   "core/replica/checkpoints/transfer/tree-collecting: decodeCertified",

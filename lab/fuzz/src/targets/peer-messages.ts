@@ -1,10 +1,11 @@
 // The messages between replicas, of every protocol in the catalogue.
 
+import { decodeFrame, encodeFrame, type Frame } from "@destiny/core/frames";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { PROTOCOL_VERSION } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { decodeFrame, encodeFrame, type Frame, kindsWhere, MESSAGES } from "@destiny/protocols/frames";
+import { kindsWhere, MESSAGES } from "@destiny/protocols/frames";
 import { canonical } from "../codecs.ts";
 import type { Parser, Parsers } from "../parser.ts";
 import { vectorsIn } from "../samples.ts";
