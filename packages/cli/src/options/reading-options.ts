@@ -32,7 +32,7 @@ function withLayout(command: Command): Command {
     .option("--to-row <row>", "leave out the rows after this one", whole(1, Number.MAX_SAFE_INTEGER))
     .option(
       "--skip-row <cell>",
-      "leave out the rows of CSV with this cell, such as Total; may be repeated",
+      "leave out the rows with this cell, such as Total; may be repeated",
       addText,
     );
 }

@@ -258,6 +258,13 @@ test.for<[string, DoubtKind, RegExp]>([
   expect(values).toHaveLength(rows.split("\n").length);
 });
 
+test("a row of totals in JSON Lines is a doubt, and the advice leaves it out", async () => {
+  const items = Object.entries({ a: 100, b: 300, Total: 400 }).map(([itemId, price]) => ({ itemId, price }));
+  const content = items.map((item) => JSON.stringify(item)).join("\n");
+  await expect(read(content)).rejects.toThrow(/row 3: .*--skip-row "Total".*--accept totals/s);
+  expect((await read(content, Item, { skipRow: ["Total"] })).values).toEqual(items.slice(0, 2));
+});
+
 const LONG_IDS = Array.from({ length: 2_000 }, (_, at) => `${123_456_789_012_345_000n + BigInt(at)},1`);
 
 test.for([

@@ -2,6 +2,8 @@ import { pipeline } from "node:stream";
 import { CsvError, parse } from "csv-parse";
 import { csvCell, joinCells, markedText } from "../../output/csv-text.ts";
 import { UsageError } from "../../output/failure.ts";
+import { DamagedCells } from "./damaged-cells.ts";
+import { FlagEffects } from "./flag-effects.ts";
 import { beginsWith, type Column, columnsOf, findHeader, type Header, parserOptions } from "./header.ts";
 import type { Shape } from "./shape.ts";
 import type { SourceFile } from "./source-file.ts";
@@ -83,7 +85,10 @@ export class CsvTable implements Table {
   }
 
   inspect(): Inspection {
-    return new Suspicions(this.#columns, this.#options);
+    return new Suspicions(this.#columns, {
+      damages: new DamagedCells(this.#columns, this.#options),
+      effects: new FlagEffects(this.#columns, this.#options),
+    });
   }
 
   columnOf(path: readonly PropertyKey[]): string | undefined {

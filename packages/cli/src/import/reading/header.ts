@@ -46,7 +46,7 @@ export interface Column {
 }
 
 /** What a row's value has for a column. */
-export function valueIn(row: unknown, { member }: Column): unknown {
+export function valueIn(row: unknown, { member }: ValueColumn): unknown {
   return member?.path.reduce<unknown>((parent, name) => Object(parent)[name], row);
 }
 
@@ -185,4 +185,10 @@ function folded(name: string): string {
     .normalize()
     .replaceAll(/[\s_-]/g, "")
     .toLowerCase();
+}
+
+/** A column without the readers of its cells, as JSON Lines has it too. */
+export interface ValueColumn {
+  readonly heading: string;
+  readonly member?: { readonly path: readonly string[] };
 }

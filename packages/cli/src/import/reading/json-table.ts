@@ -1,10 +1,13 @@
 import { UsageError } from "../../output/failure.ts";
 import { safeJson } from "../../output/user-text.ts";
 import { readJson } from "./cells.ts";
+import { type ValueColumn, valueIn } from "./header.ts";
 import type { Shape } from "./shape.ts";
 import type { SourceFile } from "./source-file.ts";
+import { Suspicions } from "./suspicions.ts";
 import {
   CellError,
+  type Inspection,
   isReasonHeading,
   type Mistake,
   type ReadingOptions,
@@ -20,6 +23,7 @@ export class JsonTable implements Table {
   readonly #file: SourceFile;
   readonly #shape: Shape;
   readonly #names: ReadonlySet<string>;
+  readonly #columns: readonly ValueColumn[];
   readonly #options: ReadingOptions;
 
   constructor(file: SourceFile, beginning: string, row: Shape, options: ReadingOptions) {
@@ -30,6 +34,7 @@ export class JsonTable implements Table {
     this.#file = file;
     this.#shape = row;
     this.#names = new Set(row.memberNames);
+    this.#columns = [...this.#names].map((name) => ({ heading: name, member: { path: [name] } }));
     this.#options = options;
     this.reasonHeading = beginning.split('"', 2).find(isReasonHeading);
   }
@@ -49,6 +54,10 @@ export class JsonTable implements Table {
         throw new UsageError(`row ${number + 1} has more than ${ROW_BYTES_MAX} bytes: give each row a line`);
     }
     yield rowsOf(rest);
+  }
+
+  inspect(): Inspection {
+    return new Suspicions(this.#columns);
   }
 
   columnOf(path: readonly PropertyKey[]): string | undefined {
@@ -71,7 +80,8 @@ export class JsonTable implements Table {
     if (isObject(row) && Object.keys(row).some(isReasonHeading)) row = row["row"];
     const value = isObject(row) ? this.#membersOf(row, mistakes) : row;
     const refusedLine = (heading: string, reason: string) => `${safeJson({ [heading]: reason, row })}\n`;
-    return { number, value, mistakes, refusedLine };
+    const cells = this.#columns.map((column) => cellOf(valueIn(value, column)));
+    return { number, value, cells, mistakes, refusedLine };
   }
 
   #membersOf(row: object, mistakes: Mistake[]): object {
@@ -86,6 +96,12 @@ export class JsonTable implements Table {
     }
     return Object.fromEntries(members);
   }
+}
+
+/** A text or a number as a table would show it. Other values are no labels, but fill their cells. */
+function cellOf(value: unknown): string {
+  if (value === undefined || value === null) return "";
+  return typeof value === "object" ? "…" : String(value);
 }
 
 function isObject(value: unknown): value is Record<string, unknown> {

@@ -1,8 +1,8 @@
 import { counted } from "../../output/print.ts";
-import { DamagedCells } from "./damaged-cells.ts";
-import { FlagEffects } from "./flag-effects.ts";
-import type { Column } from "./header.ts";
-import type { Finding, Inspection, ReadingOptions, Row, Suspicion } from "./table.ts";
+import type { DamagedCells } from "./damaged-cells.ts";
+import type { FlagEffects } from "./flag-effects.ts";
+import type { ValueColumn } from "./header.ts";
+import type { Finding, Inspection, Row, Suspicion } from "./table.ts";
 import { Totals } from "./totals.ts";
 
 const LATER_ROWS_SHOWN_MAX = 10;
@@ -13,27 +13,32 @@ interface Group {
   count: number;
 }
 
-/** Finds damaged cells, rows of totals and doubtful effects of flags in CSV. Equal suspicions give one finding. */
+/** The checks of cells that only CSV needs, because JSON has types. */
+interface CellChecks {
+  readonly damages: DamagedCells;
+  readonly effects: FlagEffects;
+}
+
+/** Finds rows of totals, and in CSV damaged cells and doubtful effects of flags. Equal suspicions give one finding. */
 export class Suspicions implements Inspection {
   readonly #groups = new Map<string, Group>();
   readonly #totals: Totals;
-  readonly #damages: DamagedCells;
-  readonly #effects: FlagEffects;
+  readonly #cells: CellChecks | undefined;
 
-  constructor(columns: readonly Column[], options: ReadingOptions) {
+  constructor(columns: readonly ValueColumn[], cells?: CellChecks) {
     this.#totals = new Totals(columns);
-    this.#damages = new DamagedCells(columns, options);
-    this.#effects = new FlagEffects(columns, options);
+    this.#cells = cells;
   }
 
   add(row: Row): void {
-    const ofFlags = row.mistakes.length > 0 ? [] : this.#effects.suspicionsOf(row);
-    for (const each of [...this.#totals.suspicionsOf(row), ...this.#damages.suspicionsOf(row), ...ofFlags])
+    const { damages, effects } = this.#cells ?? {};
+    const ofFlags = row.mistakes.length > 0 ? [] : (effects?.suspicionsOf(row) ?? []);
+    for (const each of [...this.#totals.suspicionsOf(row), ...(damages?.suspicionsOf(row) ?? []), ...ofFlags])
       this.#note(row.number, each);
   }
 
   notes(): string[] {
-    return this.#effects.ranges();
+    return this.#cells?.effects.ranges() ?? [];
   }
 
   findings(): Finding[] {

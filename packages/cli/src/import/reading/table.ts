@@ -43,7 +43,7 @@ export interface Row {
   /** As a spreadsheet counts: with the title, the header and empty rows. */
   readonly number: number;
   readonly value: unknown;
-  /** Only in CSV. */
+  /** In JSON Lines, those of the members that the command names. */
   readonly cells?: readonly string[];
   /** The row as the file has it. Only under `--quotes backslash`. */
   readonly source?: string | undefined;

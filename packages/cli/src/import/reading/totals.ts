@@ -1,4 +1,4 @@
-import { type Column, valueIn } from "./header.ts";
+import { type ValueColumn, valueIn } from "./header.ts";
 import { type Finding, type Row, type Suspicion, shellWord } from "./table.ts";
 
 const WORD =
@@ -11,7 +11,7 @@ const SUMMED_MIN = 3;
 /** Further labels are shown as one. */
 const LABELS_MAX = 20;
 
-interface SummedColumn extends Column {
+interface SummedColumn extends ValueColumn {
   /** Of all rows, and of those since the last row of totals. */
   sum: number;
   subtotal: number;
@@ -21,7 +21,7 @@ interface SummedColumn extends Column {
   filled: number;
 }
 
-/** Follows the rows of a CSV file, and finds those that have totals. */
+/** Follows the rows of a file, and finds those that have totals. */
 export class Totals {
   /** Present while the last row has no known label, and has the sum of the rows above it. */
   lastRow: Finding | undefined;
@@ -29,7 +29,7 @@ export class Totals {
   readonly #labels = new Set<string>();
   #rows = 0;
 
-  constructor(columns: readonly Column[]) {
+  constructor(columns: readonly ValueColumn[]) {
     this.#columns = columns.map((column) => ({
       ...column,
       sum: 0,
@@ -100,7 +100,7 @@ export class Totals {
 }
 
 /** 0 for a cell without a number. */
-function amountIn(row: unknown, column: Column): number {
+function amountIn(row: unknown, column: ValueColumn): number {
   const value = valueIn(row, column);
   return typeof value === "number" ? value : 0;
 }
