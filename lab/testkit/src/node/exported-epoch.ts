@@ -7,5 +7,9 @@ export function exportOf(
   ...later: Genesis[]
 ): Pick<RestoredExport, "genesis" | "epochs" | "later"> {
   const newest = (genesis.epoch ?? 0) + later.length;
-  return { genesis, epochs: [genesis], later: { epochs: later, knownUntil: newest, newest, absent: [] } };
+  return {
+    genesis,
+    epochs: [genesis],
+    later: { epochs: later, knownUntil: newest, newest, absent: [], hasReplicaRecord: true },
+  };
 }

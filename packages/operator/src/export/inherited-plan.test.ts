@@ -96,6 +96,12 @@ test("a client.json from before the export says nothing about later removals", a
   await expect(terms(from)).rejects.toThrow("older than the export");
 });
 
+test("a client.json of the export's own epoch does not show that no key was removed later", async () => {
+  const alone = knowing({ knownUntil: 0, newest: 0, hasReplicaRecord: false });
+  await expect(terms(alone)).rejects.toThrow(/client.json alone.*--keep-keys.*--drop-keys/);
+  expect((await terms(alone, { keepKeys: true })).admission).toContain(STOLEN);
+});
+
 test("later administrators and access rules are neither taken nor undone without an option", async () => {
   const replaced = withLater({ administrators: { keys: [ADA], threshold: 1 } });
   await expect(terms(replaced, { keepKeys: true })).rejects.toThrow("--admins");

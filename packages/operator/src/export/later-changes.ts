@@ -1,11 +1,13 @@
 // The changes of keys that a cluster made after its export, as far as the restoring machine knows them.
 
-import { join } from "node:path";
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { type ClusterDescription, sealingKeysOf } from "@destiny/client/cluster-description";
 import { present } from "@destiny/core/kernel/invariant";
 import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { handoverFile, hasHandover, readHandover } from "@destiny/node/configuration/chain-files";
 import { machineFolders } from "@destiny/node/configuration/machine-folders";
+import { FILES } from "@destiny/node/configuration/replica-files";
 import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
 import type { Genesis, GenesisClientPolicy } from "@destiny/node/genesis/genesis";
@@ -26,6 +28,8 @@ export interface LaterEpochs {
   readonly knownUntil: number;
   /** The epoch of `client.json`. */
   readonly newest: number;
+  /** Whether a replica's folder or its `epochs` was found. A `client.json` alone may be as old as the export. */
+  readonly hasReplicaRecord: boolean;
   /** The organisations that count as retired only because `client.json` has none of their keys. */
   readonly absent: readonly string[];
   /** A handover of the epoch after `knownUntil` that was found and not used. */
@@ -54,10 +58,16 @@ export async function laterEpochsOf(
   const unused = await extend(chain, folders, newest);
   const epochs = chain.all.filter(({ epoch = 0 }) => epoch > exported);
   const knownUntil = exported + epochs.length;
-  if (knownUntil >= newest) return { epochs, knownUntil, newest, absent: [], unused };
+  const known = { knownUntil, newest, unused, hasReplicaRecord: folders.some(recordsEpochs) };
+  if (knownUntil >= newest) return { ...known, epochs, absent: [] };
   const last = epochs.at(-1) ?? head.genesis;
   const absent = absentFrom(cluster, last);
-  return { epochs: [...epochs, shownBy(cluster, last, absent)], knownUntil, newest, absent, unused };
+  return { ...known, epochs: [...epochs, shownBy(cluster, last, absent)], absent };
+}
+
+/** A replica of the first epoch has no handover yet. */
+function recordsEpochs(folder: string): boolean {
+  return [FILES.settings, dirname(handoverFile(1))].some((name) => existsSync(join(folder, name)));
 }
 
 /** Takes each epoch from any folder that has a valid handover. Returns the handover at which the chain stops. */

@@ -48,7 +48,7 @@ export function decidedEpoch(old: Genesis, later: LaterEpochs, chosen: RestoreDe
 export function describeDoubt(doubt: string | undefined): string {
   return (
     `keys may have been removed after the export: ${doubt}. ` +
-    "To take those removals, put a copy of an old replica's folder epochs beside the newest client.json. " +
+    "To take those removals, give --cluster an old replica's folder, or put a copy of its folder epochs beside the newest client.json. " +
     "To admit all keys of the export again, give --keep-keys"
   );
 }
@@ -56,13 +56,16 @@ export function describeDoubt(doubt: string | undefined): string {
 /** Why removals of keys after the export may be unknown, as a clause; undefined if all are known. */
 export function doubtAboutKeys(
   { epoch = 0 }: Genesis,
-  { newest, knownUntil, unused }: LaterEpochs,
+  { newest, knownUntil, unused, hasReplicaRecord }: LaterEpochs,
 ): string | undefined {
   if (unused !== undefined) return `${unused.path} is not used, because ${unused.why}`;
   if (newest < epoch)
     return `client.json is of epoch ${newest}, and so older than the export of epoch ${epoch}`;
-  if (newest === knownUntil) return undefined;
-  return `client.json is of epoch ${newest}, and the keys are known only up to epoch ${knownUntil}`;
+  if (newest !== knownUntil)
+    return `client.json is of epoch ${newest}, and the keys are known only up to epoch ${knownUntil}`;
+  return hasReplicaRecord
+    ? undefined
+    : "client.json alone does not show whether the cluster has changed later";
 }
 
 function checkProtocol(old: Genesis, { protocol }: InheritedPlan): void {

@@ -31,7 +31,8 @@ function restore(content: Uint8Array, plan: Partial<ClusterPlan> = {}, of = bed)
   const file = join(bed.folder, "export");
   writeFileSync(file, content);
   const whole = { replicas: 4, protocol: "dqpbft", directory: join(bed.folder, "new"), ...plan };
-  return restoreCluster({ file, cluster: describeCluster(of.genesis), plan: whole, log: () => undefined });
+  const origin = { cluster: describeCluster(of.genesis), clusterFolder: join(of.folder, "cluster") };
+  return restoreCluster({ file, ...origin, plan: whole, log: () => undefined });
 }
 
 test("a file that ends too early leaves nothing behind", async () => {

@@ -21,7 +21,7 @@ const listing = (...clients: string[]): Genesis => ({
 const termsOf = (old: Genesis, later: Genesis) => termsAfter(exportOf(old, later), {}, () => undefined);
 
 function warningsOf(old: Genesis, admission: Genesis["admission"], issuers = new Map()): string {
-  const later = { epochs: [], knownUntil: 0, newest: 0, absent: [] };
+  const later = { epochs: [], knownUntil: 0, newest: 0, absent: [], hasReplicaRecord: true };
   const from = { genesis: old, epochs: [old], later, issuers } as unknown as RestoredExport;
   return restoredKeyWarnings(from, { ...fresh, admission }).join("\n");
 }

@@ -251,7 +251,7 @@ test("each founder verifies the export that the genesis begins with, and writes 
   const fileOf = (content: Uint8Array) => {
     const file = bed.fresh();
     writeFileSync(file, content);
-    return { file, cluster: describeCluster(old.genesis) };
+    return { file, cluster: describeCluster(old.genesis), clusterFolder: join(old.folder, "cluster") };
   };
   const tree = treeOf(20);
   const otherTree = treeOf(21);
