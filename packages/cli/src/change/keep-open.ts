@@ -11,6 +11,7 @@ import {
 } from "@destiny/operator/changes/review/open-settings";
 import type { Survey } from "@destiny/operator/changes/survey";
 import { InvalidArgumentError, Option } from "commander";
+import { clusterWords } from "../cluster/find-cluster.ts";
 import { note } from "../output/print.ts";
 import type { ChangeOptions } from "./change-options.ts";
 
@@ -29,8 +30,8 @@ function openName(text: string): OpenName {
 }
 
 /** The lines of a difference that list what a raise leaves open, as the running cluster shows it. */
-export function describeOpenAtRaise(survey: Survey, proposal: Proposal): string[] {
-  const open = openAtRaise(survey, proposal);
+export function describeOpenAtRaise(survey: Survey, proposal: Proposal, options: ChangeOptions): string[] {
+  const open = openAtRaise(survey, proposal, clusterWords(options));
   const kept = isPending(survey, proposal) ? OPEN_NAMES : proposal.keptOpen;
   if (open.length === 0) return [];
   const heading = "These settings are open, and a new cluster has them closed:";

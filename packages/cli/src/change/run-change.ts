@@ -83,7 +83,7 @@ function modulesIn(intent: Intent): Proposal["modules"] {
 
 /** Prints what a proposal changes in the present epoch. */
 export function showDifference(
-  { survey, output }: ChangeRun,
+  { survey, options, output }: ChangeRun,
   proposal: Proposal,
   modules: readonly string[] = [],
 ): void {
@@ -93,7 +93,7 @@ export function showDifference(
     ...describeDifference(survey.current, proposal, survey.addressConflicts, survey.epochs),
     ...modules,
     ...describeUpgradeEffects(survey, proposal),
-    ...describeOpenAtRaise(survey, proposal),
+    ...describeOpenAtRaise(survey, proposal, options),
     ...more,
   ]);
 }

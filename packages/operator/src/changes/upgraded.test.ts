@@ -96,7 +96,7 @@ test("approvers see each parameter that a raise adds or drops", () => {
   const proposal = { cluster: "", epoch: 1, next: raised, required };
   expect(describeDifference(ninth, proposal as unknown as Proposal).slice(1, 8)).toEqual([
     "  feature level: 9 -> 10",
-    "  level at which the version came into force: none -> 9",
+    "  the version keeps the behaviour of level: none -> 9",
     "  the version shares its globals with those that it contains: true -> none",
     "  calls have extra room for work on large values: true -> none",
     "  unused parameter serviceLevel: 5 -> none",

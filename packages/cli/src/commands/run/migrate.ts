@@ -14,6 +14,7 @@ import { migrate } from "@destiny/operator/migrate/migrate";
 import { describeService } from "@destiny/runtime/program/program";
 import { Command, Option } from "commander";
 import { readAdministrators, thresholdOption } from "../../change/administrators.ts";
+import { clusterWords } from "../../cluster/find-cluster.ts";
 import { readExportedCluster } from "../../export/init-from.ts";
 import { bridgeNodeOption, bridgeOption } from "../../options/bridge-options.ts";
 import { jsonOption, portOption, repeated } from "../../options/options.ts";
@@ -156,7 +157,8 @@ function printOpen(epoch: Genesis, directory: string | undefined): void {
   if (parametersOf(epoch).featureLevel >= NEWEST_FEATURE_LEVEL) return;
   const ports = directory === undefined ? undefined : keylessPortsIn(new ClusterMachines(directory));
   const heading = "destiny upgrade waits until each of these settings is closed, or named in --keep-open:";
-  for (const text of openWarningsOf(heading, epoch, ports)) printLine(`\n${text}`);
+  for (const text of openWarningsOf(heading, epoch, ports, directory && clusterWords({ dir: directory })))
+    printLine(`\n${text}`);
 }
 
 function verdictOf({ causes, unknownRules }: Findings, isReady: boolean): string[] {

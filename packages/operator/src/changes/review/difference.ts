@@ -214,7 +214,7 @@ function settingsOf(genesis: Genesis): Record<string, unknown> {
     "feature level": featureLevel,
     ...parameters,
     ...Object.fromEntries(kinds),
-    "level at which the version came into force": versionLevel,
+    "the version keeps the behaviour of level": versionLevel,
     "the version shares its globals with those that it contains": sharedGlobals,
     "calls have extra room for work on large values": limitsLevel && true,
     "unused parameter serviceLevel": serviceLevel,

@@ -20,33 +20,37 @@ interface Opening {
   readonly remedy: string;
 }
 
-const OPENINGS: Record<OpenName, (genesis: Genesis, ports: KeylessPorts | undefined) => Opening | false> = {
-  anyone: ({ admission }) =>
+/** `cluster` is appended to commands. It is empty, or a space and the option that names the cluster. */
+type OpeningOf = (genesis: Genesis, cluster: string, ports: KeylessPorts | undefined) => Opening | false;
+
+const OPENINGS: Record<OpenName, OpeningOf> = {
+  anyone: ({ admission }, cluster) =>
     admission.type === "anyone" && {
       text: "any key may call",
-      remedy: "destiny clients add --only KEY...",
+      remedy: `destiny clients add --only KEY...${cluster}`,
     },
-  history: (genesis) =>
+  history: (genesis, cluster) =>
     !isHistoryClosed(genesis) && {
       text: "clients can read each other's commands",
-      remedy: "destiny history --readers auditors",
+      remedy: `destiny history --readers auditors${cluster}`,
     },
-  http: (genesis, ports) => ports !== undefined && openPortsOf(genesis, ports),
-  quota: (genesis) =>
+  http: (genesis, _, ports) => ports !== undefined && openPortsOf(genesis, ports),
+  quota: (genesis, cluster) =>
     canOnePartyFillDisks(genesis) && {
       text: "one client can fill all disks",
-      remedy: `${SET_QUOTA_COMMAND}, or a larger size: at least twice the data`,
+      remedy: `${SET_QUOTA_COMMAND}${cluster}, or a larger size: at least twice the data`,
     },
-  protocol: (genesis) =>
+  protocol: (genesis, cluster) =>
     intruderAdviceOf(genesis) !== null && {
       text: `${genesis.protocol} with embedded signers survives no intruder`,
-      remedy: "destiny export, and a restore with --protocol dqpbft on at least 4 replicas",
+      remedy: `destiny export --out FILE${cluster}, and a restore with --protocol dqpbft on at least 4 replicas`,
     },
   founding: ({ founding, foundingDigest }) =>
     founding !== undefined &&
     foundingDigest === undefined && {
       text: "strangers can read the founding data",
-      remedy: "after the raise, destiny export and a restore, because the cluster's identity covers that data",
+      remedy:
+        "after the raise, destiny export and a restore, because the cluster's identity covers that data",
     },
 };
 
@@ -62,16 +66,21 @@ export interface OpenSetting extends Opening {
 }
 
 /** What is open in an epoch. Without `ports`, the replicas' HTTP ports are not considered. */
-function openSettingsOf(genesis: Genesis, ports?: KeylessPorts): OpenSetting[] {
+function openSettingsOf(genesis: Genesis, ports?: KeylessPorts, clusterOption?: string): OpenSetting[] {
   return OPEN_NAMES.flatMap((name) => {
-    const opening = OPENINGS[name](genesis, ports);
+    const opening = OPENINGS[name](genesis, clusterOption === undefined ? "" : ` ${clusterOption}`, ports);
     return opening ? { name, ...opening } : [];
   });
 }
 
 /** One warning that lists what is open; none if nothing is. `heading` is a sentence that ends with a colon. */
-export function openWarningsOf(heading: string, genesis: Genesis, ports?: KeylessPorts): string[] {
-  const lines = describeOpen(openSettingsOf(genesis, ports));
+export function openWarningsOf(
+  heading: string,
+  genesis: Genesis,
+  ports?: KeylessPorts,
+  clusterOption?: string,
+): string[] {
+  const lines = describeOpen(openSettingsOf(genesis, ports, clusterOption));
   return lines.length === 0 ? [] : [[heading, ...lines].join("\n")];
 }
 
@@ -96,10 +105,14 @@ interface Surveyed {
 }
 
 /** What is open after a proposal that raises the cluster to the level of the closed defaults. Empty for other proposals. */
-export function openAtRaise({ current, keylessPorts = new Map() }: Surveyed, { next }: Raise): OpenSetting[] {
+export function openAtRaise(
+  { current, keylessPorts = new Map() }: Surveyed,
+  { next }: Raise,
+  clusterOption?: string,
+): OpenSetting[] {
   const isBelow = (epoch: Genesis): boolean => parametersOf(epoch).featureLevel < CLOSED_DEFAULTS_LEVEL;
   if (next === null || !isBelow(current) || isBelow(next)) return [];
-  return openSettingsOf(next, keylessPorts);
+  return openSettingsOf(next, keylessPorts, clusterOption);
 }
 
 /** Why a raise cannot go on, with the option that lets it; undefined if its proposal keeps all that is open. */
@@ -108,7 +121,7 @@ export function missingDecisionOf(survey: Surveyed, proposal: Raise): string | u
   const undecided = open.filter((name) => !proposal.keptOpen?.includes(name));
   if (undecided.length === 0) return undefined;
   return (
-    `the raise waits for a decision about ${undecided.join(", ")}: close each with the command that destiny upgrade --dry-run shows, ` +
+    `the raise waits for a decision about ${undecided.join(", ")}: close each with the command that the list of open settings shows, ` +
     `or name all that stay open, as in --keep-open ${open.join()}`
   );
 }
