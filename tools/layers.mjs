@@ -193,7 +193,7 @@ export const operatorFolderMayImport = inOrder([
 /** The client's folders and files, lowest first. Each imports only those before it. */
 const clientParts = [
   ...["client-errors", "idempotency-key", "token-text", "cluster-description", "cluster-file", "store"],
-  ...["verify-certificate", "proof-verifier", "epochs", "keys", "users", "proofs"],
+  ...["admission-advice", "verify-certificate", "proof-verifier", "epochs", "keys", "users", "proofs"],
   ...["verify-entry", "verify-reply", "evidence", "sealed"],
   ...["attachments", "ranking", "session", "links", "reads", "events", "calls", "live"],
 ];

@@ -118,7 +118,7 @@ test("on small disks, spare keys take no room from data, and a quarter of that f
   ]);
 });
 
-test("spare keys refuse no key and shorten none, stay in their room, and survive restarts", () => {
+test("spare keys refuse no key and shorten none, stay in their room, and survive restarts", async () => {
   const parameters = { retention: { idempotency: 4_000 } };
   const step = fc.oneof(fc.constantFrom("ada", "ada", "bob", "cy"), fc.constantFrom(0, 0.6, 1.1, 1.1, 12));
   const holds = (steps: (string | number)[]): void => {
@@ -142,5 +142,5 @@ test("spare keys refuse no key and shorten none, stay in their room, and survive
     steady.pass(25 * HOUR);
     expect(steady.stage.state.keys.isEmpty).toBe(true);
   };
-  fc.assert(fc.property(fc.array(step, { minLength: 40, maxLength: 60 }), holds), { numRuns: 8 });
+  await fc.assert(fc.property(fc.array(step, { minLength: 40, maxLength: 60 }), holds), { numRuns: 8 });
 });

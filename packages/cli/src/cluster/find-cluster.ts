@@ -62,7 +62,9 @@ export function findCluster(options: Pick<ClientOptions, "dir" | "connect">): Cl
 export function descriptionPath({ dir, connect: file }: Pick<ClientOptions, "dir" | "connect">): string {
   if (file !== undefined) return file;
   if (dir !== undefined) return join(dir, CLUSTER_FILES.client);
-  throw new UsageError("which cluster? Give --dir FOLDER, or --connect client.json");
+  throw new UsageError(
+    "which cluster? Give --dir FOLDER, or --connect client.json. Without --dir, destiny up keeps its cluster in destiny-cluster",
+  );
 }
 
 /** The option that names the cluster, for a command that a message suggests. */

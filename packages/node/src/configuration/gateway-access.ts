@@ -1,13 +1,17 @@
 import { isLoopback } from "@destiny/system/network/loopback";
-import type { ReplicaSettings } from "./replica-settings.ts";
 
 /** Who can call with the key of a replica's gateway, in plain HTTP. Every gateway also relays signed calls. */
 export type GatewayAccess = "nobody" | "token" | "anybody";
 
-type AccessSettings = Pick<
-  ReplicaSettings,
-  "format" | "listen" | "origins" | "tokenFile" | "relayOnly" | "withoutTls"
->;
+/** The members of `replica.json` that decide the access. */
+interface AccessSettings {
+  readonly format: number;
+  readonly listen: { readonly http: { readonly host: string } | null };
+  readonly origins: readonly string[];
+  readonly tokenFile?: string | undefined;
+  readonly relayOnly?: boolean | undefined;
+  readonly withoutTls?: boolean | undefined;
+}
 
 /** Only an explicit setting, or a file of format 1, lends the gateway's key to callers without a secret. */
 export function gatewayAccessOf(settings: AccessSettings): GatewayAccess {

@@ -1,5 +1,5 @@
 import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
-import { PLAIN_REMEDY } from "@destiny/core/service/plain-state/size-limit";
+import { PLAIN_REMEDY } from "@destiny/core/service/interface/plain-limit";
 import { formatBytes } from "@destiny/system/files/format-bytes";
 import { isLow } from "../observability/disk-space.ts";
 import type { StatusReport } from "../observability/status-report.ts";

@@ -11,7 +11,7 @@ export function missingRoles({ name, roles, contract }: ServiceVersion): string[
   return [
     `${name} has roles, but does not say who may call ${open.join(", ")}: write ` +
       `${open[0]}: ${maker}({ role: ${JSON.stringify(roles[0])}, argument: SCHEMA }, FUNCTION), ` +
-      "or anyone: true in place of role if every client may call",
+      "or anyone: true in place of role if every client may call. Each emit also needs readers or anyone: true, or it fails",
   ];
 }
 

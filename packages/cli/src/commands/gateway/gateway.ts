@@ -12,8 +12,8 @@ import { isNetwork } from "@destiny/system/network/source";
 import { surviveHangups } from "@destiny/system/process/hangup";
 import { Command, InvalidArgumentError, Option } from "commander";
 import {
-  type ClientOptions,
   adviceWordsOf,
+  type ClientOptions,
   descriptionPath,
   findCluster,
   withClusterOptions,

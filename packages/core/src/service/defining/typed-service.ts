@@ -10,6 +10,7 @@ import { requireRole } from "../calling/roles.ts";
 import { checkWriters, setCallRunning, setCallUndeclared } from "../calling/sealed.ts";
 import { endLabelWatch, refuseUnchecked, watchLabels } from "../calling/unchecked-labels.ts";
 import { type Invocation, isGuarded } from "../interface/invocation.ts";
+import { checkFirstSize } from "../interface/plain-limit.ts";
 import {
   InvalidArguments,
   MalformedOperation,
@@ -19,7 +20,6 @@ import {
 } from "../interface/service.ts";
 import type { ServiceDescription } from "../interface/service-description.ts";
 import { tagOfVersion, versionOf } from "../interface/version-tag.ts";
-import { checkFirstSize } from "../plain-state/size-limit.ts";
 import type { HeldState } from "../storage/held-state.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import { applyToCopy } from "../values/constraints/direct-checks.ts";

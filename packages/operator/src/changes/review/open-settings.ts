@@ -27,7 +27,7 @@ const OPENINGS: Record<OpenName, OpeningOf> = {
   anyone: ({ admission }, cluster) =>
     admission.type === "anyone" && {
       text: "any key may call",
-      remedy: `destiny clients add --only KEY...${cluster}`,
+      remedy: `destiny clients add --only KEY...${cluster}, with all keys that call, also client.key`,
     },
   history: (genesis, cluster) =>
     !isHistoryClosed(genesis) && {
@@ -144,7 +144,7 @@ function openPortsOf({ replicas }: Genesis, ports: KeylessPorts): Opening | fals
   const remedies = [
     ...(open.length > 0
       ? [
-          'set "relayOnly": true in replica.json, and restart that replica. Callers in plain HTTP then need destiny gateway',
+          'set "relayOnly": true in replica.json, or "tokenFile" for callers in plain HTTP, and restart that replica',
         ]
       : []),
     ...(unknown.length > 0 ? [`run ${nameReplicas(unknown)} with this version of Destiny`] : []),

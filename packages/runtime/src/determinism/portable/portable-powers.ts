@@ -25,11 +25,6 @@ class RestartNeeded extends Error {
 
 let isRestartNeeded = false;
 
-/** Whether this process computes powers as Node 20 and 22 do. */
-export function hasPortablePowers(): boolean {
-  return isPortable;
-}
-
 /**
  * Makes this process compute powers as Node 20 and 22 do. Throws {@link RestartNeeded} after
  * {@link fixPowers}.

@@ -3,7 +3,7 @@ import { beforeEach, expect, test } from "vitest";
 import type { Parameters } from "../../../parameters.ts";
 import { defineService } from "../../../service/defining/define-service.ts";
 import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
-import { PLAIN_LIMITS, plainLimitFor } from "../../../service/plain-state/size-limit.ts";
+import { PLAIN_LIMITS, plainLimitFor } from "../../../service/interface/plain-limit.ts";
 import { TEXT_BYTES_MAX } from "../../../service/values/json-writer.ts";
 import { decodeOutcome, OutcomeCode } from "../../../wire/clients/reply.ts";
 

@@ -1,5 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
-import { PLAIN_LIMITS, PLAIN_REMEDY } from "../../../service/plain-state/size-limit.ts";
+import { PLAIN_LIMITS, PLAIN_REMEDY } from "../../../service/interface/plain-limit.ts";
 import { isUser } from "../../../wire/clients/accounts.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { EntryChange } from "./journal.ts";

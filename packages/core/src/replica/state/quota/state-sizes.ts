@@ -1,8 +1,8 @@
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
+import { plainLimitFor } from "../../../service/interface/plain-limit.ts";
 import type { Service } from "../../../service/interface/service.ts";
 import type { KeptHistory, ServiceTraits } from "../../../service/interface/service-traits.ts";
-import { plainLimitFor } from "../../../service/plain-state/size-limit.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentTable } from "../attachments/attachment-table.ts";

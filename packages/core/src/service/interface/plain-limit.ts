@@ -1,6 +1,6 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
-import type { PagedState } from "../interface/service.ts";
 import { TEXT_BYTES_MAX } from "../values/json-writer.ts";
+import type { PagedState } from "./service.ts";
 
 /** These limits decide results, so a change needs a feature level. */
 export const PLAIN_LIMITS = {
