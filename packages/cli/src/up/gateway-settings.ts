@@ -13,6 +13,12 @@ interface LocalGateway {
   readonly settings: ReplicaSettings;
 }
 
+interface GatewayOptions {
+  readonly origin?: readonly string[];
+  readonly relayOnly?: boolean;
+  readonly http?: number;
+}
+
 /** For each gateway on this machine that executes plain requests, its address and a `curl` command that it accepts. */
 export function curlTargetsOf(cluster: LocalCluster): { readonly url: string; readonly curl: string }[] {
   return gatewaysOf(cluster)
@@ -26,7 +32,7 @@ export function curlTargetsOf(cluster: LocalCluster): { readonly url: string; re
 /** Throws {@link UsageError} if the options ask for other gateways than an existing cluster has. */
 export function checkSameGateways(
   cluster: LocalCluster,
-  { origin = [], relayOnly }: { readonly origin?: readonly string[]; readonly relayOnly?: boolean },
+  { origin = [], relayOnly, http }: GatewayOptions,
 ): void {
   const exists = `the cluster in ${cluster.directory} exists already`;
   for (const { settings } of gatewaysOf(cluster)) {
@@ -37,6 +43,10 @@ export function checkSameGateways(
     if (relayOnly !== undefined && relayOnly !== settings.relayOnly)
       throw new UsageError(
         `${exists}, so no option changes its gateways: set "relayOnly" in each replica.json`,
+      );
+    if (http !== undefined && relayOnly === undefined && gatewayAccessOf(settings) === "nobody")
+      throw new UsageError(
+        `${exists}, and its gateways only relay: leave --http out, or replace "relayOnly" with "tokenFile" in each replica.json`,
       );
   }
 }

@@ -110,6 +110,12 @@ test("later administrators and access rules are neither taken nor undone without
   expect((await terms(narrowed, { keepKeys: true })).access).toEqual(old.access);
 });
 
+test("a first quota that was set after the export applies", async () => {
+  const withQuota = (quotaBytes?: number) => ({ ...old, parameters: { ...old.parameters, quotaBytes } });
+  const from = exportOf(withQuota(), { ...withQuota(2 ** 33), epoch: 1 });
+  expect((await terms(from)).parameters?.quotaBytes).toBe(2 ** 33);
+});
+
 test("a history that was closed after the export stays closed, and one that was opened does too", async () => {
   const open = { ...old, history: undefined };
   for (const from of [exportOf(open, { ...old, epoch: 1 }), withLater({ history: undefined })])

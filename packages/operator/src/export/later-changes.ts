@@ -118,7 +118,7 @@ function shownBy(cluster: ClusterDescription, last: Genesis, absent: readonly st
 
 /**
  * The export's description without the keys that were removed later, and with their replacements. A history that
- * was closed later is closed. A key that replaces none is not taken: a restore may be meant to undo an intruder's
+ * was closed later is closed, and a first quota that was set later applies. A key that replaces none is not taken: a restore may be meant to undo an intruder's
  * changes.
  */
 export function withLaterChanges(old: Genesis, later: readonly Genesis[]): Genesis {
@@ -129,8 +129,10 @@ export function withLaterChanges(old: Genesis, later: readonly Genesis[]): Genes
   const issuers = [...issuersOf(last.admission)].filter(([name]) => issuersOf(old.admission).has(name));
   const sealingKeys = last.sealingKeys?.filter(({ organisation }) => sealingKeysOf(old).has(organisation));
   const clients = clientsAfter(old, rest.admission, last);
+  const quotaBytes = old.parameters.quotaBytes ?? last.parameters.quotaBytes;
   return {
     ...rest,
+    parameters: { ...old.parameters, ...(quotaBytes !== undefined && { quotaBytes }) },
     history: isHistoryClosed(last) ? { ...historyOf(rest), readers: "auditors" } : rest.history,
     admission: withIssuers(clients, Object.fromEntries(issuers)),
     sealingKeys: mergeSealingKeys(sealingKeys),
