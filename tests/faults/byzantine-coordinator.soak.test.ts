@@ -1,12 +1,12 @@
 import { randomBytes } from "node:crypto";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
-import { encodeFrame } from "@destiny/core/frames";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { MessageKind, Proposal } from "@destiny/core/wire/peers/messages";
 import { Counter } from "@destiny/core/wire/statement";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
+import { encodeFrame } from "@destiny/protocols/frames";
 import type { CertifyOutcome } from "@destiny/signer/counters/request";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { CLUSTER_SIZE, LAST, OTHERS, TestCluster } from "../support/clusters/test-cluster.ts";

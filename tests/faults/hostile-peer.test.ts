@@ -1,6 +1,5 @@
 import { createHash, randomBytes } from "node:crypto";
 import type { TLSSocket } from "node:tls";
-import { decodeFrame, encodeFrame as encodeMessage } from "@destiny/core/frames";
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { Proposal, Pull } from "@destiny/core/wire/peers/messages";
@@ -8,6 +7,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { createReplicaCertificate } from "@destiny/node/identity/certificates";
 import { FLOW_FRAME_BYTES, FLOW_FRAME_TAG } from "@destiny/node/transport/mesh/flow-frames";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
+import { decodeFrame, encodeFrame as encodeMessage } from "@destiny/protocols/frames";
 import { afterAll, afterEach, beforeAll, beforeEach, expect, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { credentialsOf, dial, greet, helloFrame, openMesh } from "../support/faults/byzantine-peer.ts";

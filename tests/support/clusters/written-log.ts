@@ -1,5 +1,4 @@
 import { join } from "node:path";
-import { decodeFrame } from "@destiny/core/frames";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { groupsFrom, RecordKind, readValue, type StoredRecord } from "@destiny/core/log/log-format";
 import { SEGMENT_BYTES } from "@destiny/core/log/write-ahead-log";
@@ -9,6 +8,7 @@ import { digestOf } from "@destiny/crypto/hash/sha256";
 import { DiskHealth } from "@destiny/node/store/file/disk-health";
 import { logPath } from "@destiny/node/store/file/layout";
 import { LogFiles } from "@destiny/node/store/log/log-files";
+import { decodeFrame } from "@destiny/protocols/frames";
 import { IN_PLACE } from "@destiny/system/threads/job-threads";
 import { expect } from "vitest";
 import type { TestCluster } from "./test-cluster.ts";

@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { slotClaim } from "@destiny/core/agreement/linear-hybster/claims";
-import { encodeFrame } from "@destiny/core/frames";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { LIMITS } from "@destiny/core/wire/limits";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
@@ -9,6 +8,7 @@ import { Counter } from "@destiny/core/wire/statement";
 import type { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Mesh } from "@destiny/node/transport/mesh/mesh";
+import { encodeFrame } from "@destiny/protocols/frames";
 import type { TestCluster } from "../clusters/test-cluster.ts";
 import { type PlayedSigner, playSigner } from "../signers/played-signer.ts";
 import { pause } from "../until.ts";

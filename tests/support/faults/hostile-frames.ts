@@ -1,6 +1,5 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { encodeFrame } from "@destiny/core/frames";
 import { COUNTER_MAX, type Digest, type InstanceId, ROOT } from "@destiny/core/kernel/ids";
 import {
   AssignRequest,
@@ -17,6 +16,7 @@ import {
 import { CheckpointProof, CheckpointSig, Status } from "@destiny/core/wire/peers/progress";
 import { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { encodeFrame } from "@destiny/protocols/frames";
 
 /** Frames that are pinned byte by byte, one of each kind. */
 const VECTORS: readonly URL[] = ["wire/vectors/frames", "agreement/pbft/vectors"].map(

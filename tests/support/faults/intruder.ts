@@ -2,7 +2,6 @@
 // argument names the attempt, and the result is printed as JSON.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { encodeFrame } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { clientStatementOf } from "@destiny/core/wire/clients/client-checks";
 import { Request } from "@destiny/core/wire/clients/request";
@@ -26,6 +25,7 @@ import { clusterOf } from "@destiny/node/genesis/genesis";
 import { linkNameOf } from "@destiny/node/host/epochs/guests";
 import { introduce } from "@destiny/node/host/setup/subsystems";
 import { Mesh } from "@destiny/node/transport/mesh/mesh";
+import { encodeFrame } from "@destiny/protocols/frames";
 import type { CertifyRequest } from "@destiny/signer/counters/request";
 import { pause, until } from "../until.ts";
 
