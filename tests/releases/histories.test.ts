@@ -22,7 +22,9 @@ test("the bridge executes the old epochs of a history and a mirror, and this ver
   const reader = ["--dir", dir, "--key", at("auditor.key"), "--once", "--deadline", "300"];
   let lastSlot = 0;
   await withCluster(dir, at("versions/books-2.json"), async () => {
-    await done("upgrade", ...KEEP_OPEN, "--dir", dir);
+    // The sample has kept the times of its first version's calls, which had no limit.
+    const accepted = ["page", "pay"].flatMap((name) => ["--accept-over-limit", name]);
+    await done("upgrade", ...KEEP_OPEN, ...accepted, "--dir", dir);
     await destiny("call", "note", '{"text":"raised"}', "--dir", dir, "--deadline", "300");
     lastSlot = JSON.parse(await done("follow", ...reader, "--out", history, "--json")).slot;
     await done("mirror", ...reader, ...CARRIED, ...bridge, "--to", database);
