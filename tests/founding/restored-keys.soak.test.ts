@@ -137,7 +137,7 @@ test("an old client.json beside later epochs is reported, and a handover that ca
 
 test("a later client.json alone shows who has left and the present sealing keys", async () => {
   const cards: string[] = [];
-  for (const name of ["a", "b", "c"]) {
+  for (const name of ["a", "b", "c", "d"]) {
     const plan = { directory: at(`replica-${name}`), host: `${name}.example.org` };
     cards.push((await createOrganisation(plan, name, at(`keys-${name}`))).cardPath);
   }

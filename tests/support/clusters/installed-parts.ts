@@ -26,15 +26,18 @@ export async function startInstalled(
   const read = (...path: string[]): string => readFileSync(join(root, ...path), "utf8");
   const [, defaults, line] =
     /^Environment=(.*)[\s\S]*^ExecStart=(.*)/m.exec(read("etc/systemd/system", unit)) ?? [];
-  const script = `set -a; export ${defaults}; . ${settings}; mkdir -p ${folder}; cd ${folder}; exec ${line}`;
+  // Root would run the command as the unit's user, who cannot enter the test's folder.
+  const enter = `mkdir -p ${folder}; chown -R "$(id -u)" ${folder}; cd ${folder}`;
+  const script = `set -a; export ${defaults}; . ${settings}; ${enter}; exec ${line}`;
   const program = new Program(root, [
     "sh",
     "-c",
     script.replaceAll(/\/(opt|etc|var\/lib)\/destiny/g, `${root}$&`),
   ]);
+  const ended = program.end().catch(() => undefined);
   onTestFinished(async () => {
     program.child.kill();
-    await program.end().catch(() => undefined);
+    await ended;
   });
   const [{ targets }] = JSON.parse(read(settings.replace(/([^/]*)\.env$/, "prometheus/$1.json")));
   return () =>
