@@ -235,7 +235,7 @@ test("a pinned program in CommonJS starts although it holds a lock file", async 
     `const fs = require("node:fs");
     fs.writeFileSync(__filename + ".lock", "", { flag: "wx" });
     process.on("exit", () => fs.rmSync(__filename + ".lock"));
-    module.exports = require("destiny").defineService({ name: "locking", initial: () => ({}), commands: { run() {} } });`,
+    module.exports = require("destiny").defineService({ name: "locking", allow: ["files"], initial: () => ({}), commands: { run() {} } });`,
   );
   await destiny(
     "init",

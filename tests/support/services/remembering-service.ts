@@ -59,7 +59,7 @@ export function rememberingService(random: Random, hasCollections: boolean): Rec
   };
 }
 
-/** What keeps a program outside the realm: code at the top level, members of the definition, or the last line. */
+/** What a program outside the realm does: code at the top level, members of the definition, or the last line. */
 const EFFECTS: readonly { top?: string; members?: string; end?: string }[] = [
   { top: 'import http from "node:http"; http.createServer().listen(0, "127.0.0.1").unref();' },
   {
@@ -67,8 +67,8 @@ const EFFECTS: readonly { top?: string; members?: string; end?: string }[] = [
     end: 'await import("node:os"); await serve(service);',
   },
   { top: "BigInt.prototype.toJSON = function () { return String(this); };" },
-  { members: 'allow: ["files"],' },
-  { end: "await serve(service.create());" },
+  {},
+  { members: "", end: "await serve(service.create());" },
 ];
 
 /** A service outside the realm whose cache saves more work than an identity has in one round. No result depends on the cache.
@@ -76,7 +76,7 @@ const EFFECTS: readonly { top?: string; members?: string; end?: string }[] = [
 export function cachingService(variant: number): Record<string, string> {
   const {
     top = "",
-    members = "",
+    members = 'allow: ["files"],',
     end = "export default service;",
   } = EFFECTS[(variant - 1) % EFFECTS.length] ?? {};
   return {
