@@ -13,6 +13,11 @@ export async function loadComparisonProtocols(): Promise<void> {
   await import("@destiny/protocols/catalogue");
 }
 
+/** Loads the comparison protocols, unless this process has the code of the named protocol. */
+export async function loadNamedProtocol(name: string): Promise<void> {
+  if (!LOADED_PROTOCOLS.has(name)) await loadComparisonProtocols();
+}
+
 /**
  * Loads the protocol that a replica's genesis names. The file of a user's protocol is the `named` one,
  * or else the one that the replica's folder or the cluster's folder around it remembers. Throws
@@ -24,7 +29,7 @@ export async function loadClusterProtocol(
 ): Promise<void> {
   const { protocol, protocolFile } = genesis;
   if (protocolFile === undefined) {
-    if (!LOADED_PROTOCOLS.has(protocol)) await loadComparisonProtocols();
+    await loadNamedProtocol(protocol);
     if (named === undefined) return checkProvable(genesis);
     throw new ConfigurationError(`the cluster runs the built-in protocol ${protocol}: leave out --protocol`);
   }

@@ -44,6 +44,7 @@ import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
 import { protocolFileOf } from "@destiny/node/genesis/own-protocol";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
+import { loadNamedProtocol } from "@destiny/node/protocols/cluster-protocol";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
 import { isSameService } from "@destiny/runtime/program/program";
 import { TRANSLATIONS_FILE } from "@destiny/runtime/realm/translations";
@@ -246,6 +247,7 @@ async function dealKeysAndAddresses(
   };
   checkIssuerNames(genesis.admission);
   // Validate the genesis now, as every replica will at startup.
+  await loadNamedProtocol(protocol);
   parseGenesis(genesis);
   return { cluster: { ...cluster, genesis }, addresses };
 }
