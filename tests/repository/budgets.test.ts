@@ -8,7 +8,7 @@ const BUDGET = 1.15;
 /** What one command costs: the calls and steps of one replica, and the messages and slots of the cluster. */
 const RECORDS = {
   "put-1": { calls: 1_870, messages: 48, slots: 1, treeAccesses: 1, hashes: 7.75 },
-  "put-64": { calls: 143, messages: 0.75, slots: 1 / 64, treeAccesses: 1, hashes: 2.81 },
+  "put-64": { calls: 128, messages: 0.75, slots: 1 / 64, treeAccesses: 1, hashes: 2.81 },
   "users-put-32": { calls: 297, messages: 1.5, slots: 1 / 32, treeAccesses: 1, hashes: 4.14 },
   "pay-1": { calls: 5_080, messages: 55, slots: 1, runs: 1, treeAccesses: 8, hashes: 7.25 },
   "pay-64": { calls: 2_680, messages: 0.86, slots: 1 / 64, runs: 1, treeAccesses: 8.05, hashes: 3.24 },
