@@ -38,7 +38,8 @@ export async function runCommand(
     signalGroup("SIGTERM");
     killer = setTimeout(signalGroup, GRACE_MILLIS, "SIGKILL");
   };
-  stop.addEventListener("abort", terminate);
+  if (stop.aborted) terminate();
+  else stop.addEventListener("abort", terminate);
   const [status, signal] = await once(child, "exit");
   stop.removeEventListener("abort", terminate);
   clearTimeout(killer);

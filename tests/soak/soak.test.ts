@@ -56,3 +56,10 @@ test("the end of the soak stops a command and its children, and is no failure", 
   expect(await outcome).toBe("stopped");
   await expect.poll(() => existsSync(`/proc/${child()}/cwd`)).toBe(false);
 });
+
+test("a soak that ends while a command is starting stops that command", async () => {
+  const end = new AbortController();
+  const outcome = runCommand(["sleep", "1000"], newLog(), end.signal);
+  end.abort();
+  expect(await outcome).toBe("stopped");
+});
