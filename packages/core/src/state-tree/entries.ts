@@ -2,6 +2,7 @@ import type { Hash } from "../wire/value.ts";
 import type { Total } from "./ordered/totals.ts";
 import type { Entry } from "./page-bytes.ts";
 import type { ScannedPage } from "./scan.ts";
+import type { SortedEntries } from "./sorted-entries.ts";
 
 /** A map from bytes to bytes. */
 export interface Entries {
@@ -25,6 +26,11 @@ export interface Entries {
   readonly tree?: TreeView | undefined;
   /** For the entries of a service: a second map, for collections. A map that wraps another must forward it. */
   readonly ordered?: OrderedEntries | undefined;
+  /**
+   * The whole state tree, in which these entries have the byte of their part before each key. Undefined at feature
+   * level 9, and until the data has moved. A map that wraps another must forward it.
+   */
+  readonly sorted?: (() => SortedEntries | undefined) | undefined;
 }
 
 /** Is called before each write to a map. `value` is undefined for a deletion. */
