@@ -1,5 +1,5 @@
 import { type CheckedData, copyOf } from "../values/checked-data.ts";
-import { fitsDirectly } from "../values/constraints/direct-checks.ts";
+import { fitsDirectly } from "../values/constraints/level-9/satisfies.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { withPath } from "../values/plain-data.ts";

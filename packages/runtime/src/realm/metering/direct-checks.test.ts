@@ -3,8 +3,10 @@ import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
 import { checkData, copyOf } from "@destiny/core/service/values/checked-data";
-import { outputOf, satisfies } from "@destiny/core/service/values/constraints/constraint";
+import { compiledCheckOf } from "@destiny/core/service/values/constraints/compiled-check";
+import { compileConstraint } from "@destiny/core/service/values/constraints/constraint-compiler";
 import { applyToCopy } from "@destiny/core/service/values/constraints/direct-checks";
+import { satisfies } from "@destiny/core/service/values/constraints/level-9/satisfies";
 import { zodConstraintOf } from "@destiny/core/service/values/constraints/zod-constraint";
 import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/values/function-guard";
 import type { StandardSchema } from "@destiny/core/service/values/standard-schema";
@@ -17,14 +19,36 @@ import { RealmService } from "../realm-service.ts";
 import { countingGuard, runCall } from "./budgets.ts";
 import { resetMeter } from "./meter.ts";
 
-/** Whether the value is accepted directly. Fails if Zod would then give anything else. */
+/** The verdict of a check, and the size steps that it has counted. */
+function counted(check: () => boolean): { isAccepted: boolean; steps: number } {
+  const installed: unknown = Reflect.get(Reflect, FUNCTION_GUARD);
+  let steps = 0;
+  const countSize = (more: number): void => {
+    steps += Math.ceil(more);
+  };
+  Reflect.set(Reflect, FUNCTION_GUARD, { ...functionGuard(), countSize });
+  try {
+    return { isAccepted: check(), steps };
+  } finally {
+    Reflect.set(Reflect, FUNCTION_GUARD, installed);
+  }
+}
+
+/**
+ * Whether the value is accepted directly. Fails if Zod would then give anything else, or if level 9's check of entries
+ * has another verdict or count.
+ */
 function accepts(schema: StandardSchema, value: unknown): boolean {
   const data = checkData(value, { dropsUndefined: true, isCounted: false });
   const constraint = zodConstraintOf(schema);
-  if (constraint === null || !satisfies(constraint, data)) return false;
+  if (constraint === null) return false;
+  const { check, output } = compileConstraint(constraint);
+  const compiled = counted(() => check(copyOf(data)));
+  expect(compiled).toEqual(counted(() => satisfies(constraint, data)));
+  if (!compiled.isAccepted) return false;
   const verdict = schema["~standard"].validate(copyOf(data));
   expect(verdict).toStrictEqual({ value: copyOf(data) });
-  expect(JSON.stringify({ value: outputOf(constraint, copyOf(data)) })).toBe(JSON.stringify(verdict));
+  expect(JSON.stringify({ value: output(copyOf(data)) })).toBe(JSON.stringify(verdict));
   return true;
 }
 
@@ -57,6 +81,9 @@ const UNLISTED: z.ZodType[] = [
   ...[z.union([z.url(), z.string()]), z.union([z.object({}), z.unknown()])],
 ];
 
+const ODD_KEY = '"]; throw `\\\n\u2028';
+const LONG_KEY = "k".repeat(100);
+
 type Case = readonly [schema: z.ZodType, value: unknown];
 const WRAPPERS: ((inner: Case) => Case)[] = [
   ([schema, value]) => [schema.optional(), value],
@@ -71,6 +98,16 @@ const WRAPPERS: ((inner: Case) => Case)[] = [
   ([schema, value]) => [z.record(z.string().max(1), schema), { long: value }],
   ([schema, value]) => [z.object({ b: schema, a: z.int(), c: z.int().nullish() }), { a: 1, b: value }],
   ([schema]) => [z.looseObject({ b: schema, c: z.int() }), { c: 1 }],
+  ([schema, value]) => [z.object({ b: schema, d: schema }), { a: 1, b: value, d: value }],
+  ([schema, value]) => [
+    z.object({ a: z.int().optional(), b: schema, d: schema }),
+    { b: value, c: 1, d: value },
+  ],
+  ([schema, value]) => [z.object({ b: schema, 9: schema }), { b: value, 9: value, e: 1 }],
+  ([schema, value]) => [
+    z.object({ [ODD_KEY]: schema, [LONG_KEY]: schema }),
+    { [ODD_KEY]: value, [LONG_KEY]: value },
+  ],
 ];
 
 test("each listed schema accepts some values directly, and only as Zod does", () => {
@@ -143,10 +180,16 @@ test("nested schemas accept directly only what Zod gives unchanged, with Zod's o
     fc.constantFrom(...VALUES),
     fc.array(fc.constantFrom(...WRAPPERS), { maxLength: 4 }),
   );
-  const accepted = (await fc.sample(cases, { numRuns: 2_000 })).filter(([schema, value, wrappers]) =>
+  const accepted = (await fc.sample(cases, { numRuns: 2_000, seed: 1 })).filter(([schema, value, wrappers]) =>
     accepts(...wrappers.reduce<Case>((inner, wrap) => wrap(inner), [schema, value])),
   );
   expect(accepted.length).toBeGreaterThan(100);
+});
+
+test("schemas of one form share their code, and keep their own bounds", () => {
+  const [small, large] = [1, 5].map((max) => compiledCheckOf(z.object({ a: z.int().max(max) })));
+  expect([small?.({ a: 3 }), large?.({ a: 3 })]).toEqual([false, true]);
+  expect(compiledCheckOf(z.int().refine(() => true))).toBeNull();
 });
 
 test("only a counted call leaves Zod out, and its check has a limit", () => {
