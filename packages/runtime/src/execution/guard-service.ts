@@ -4,7 +4,6 @@ import { versionLevelOf } from "@destiny/core/parameters";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
 import { type StateOrigin, tellLevel } from "@destiny/core/service/interface/tell-level";
 import { originalOf } from "@destiny/core/service/values/original-error";
-import type { Entries } from "@destiny/core/state-tree/state-tree";
 import type { HostLog } from "@destiny/system/host-log";
 import { noteRefusedChange } from "../determinism/built-ins/refused-changes.ts";
 import { caughtWarner, setGuardPolicy } from "../determinism/guard/guard-policy.ts";
@@ -16,6 +15,7 @@ import { surviveLateErrors } from "../determinism/output/late-errors.ts";
 import { inScope } from "../program/command-scope.ts";
 import { type EpochTerms, lacksFounding, parametersOf } from "../program/epoch-terms.ts";
 import { shareBuiltIns, useCommonSettings } from "./guard-process.ts";
+import { unguardedEntries } from "./unguarded-entries.ts";
 
 /** How a service is guarded. */
 interface GuardOptions {
@@ -147,31 +147,5 @@ function withUnguardedStore(state: PagedState, allowSecondRun: () => () => void)
     page: (index) => state.page(index),
     load: (pages) => state.load(pages),
     moveInto: (entries) => moveInto.call(state, unguardedEntries(entries)),
-  };
-}
-
-function unguardedEntries(entries: Entries): Entries {
-  const { tree, ordered } = entries;
-  return {
-    ordered: ordered && {
-      get: (key) => inScope("replica", () => ordered.get(key)),
-      put: (key, value) => inScope("replica", () => ordered.put(key, value)),
-      delete: (key) => inScope("replica", () => ordered.delete(key)),
-      keys: (range) => inScope("replica", () => ordered.keys(range)),
-      total: (...given) => inScope("replica", () => ordered.total(...given)),
-    },
-    tree: tree && {
-      generation: tree.generation,
-      hash: (...parts) => inScope("replica", () => tree.hash(...parts)),
-      scan: (position) => inScope("replica", () => tree.scan(position)),
-    },
-    get: (key, isBrief) => inScope("replica", () => entries.get(key, isBrief)),
-    put: (key, value) => inScope("replica", () => entries.put(key, value)),
-    delete: (key) => inScope("replica", () => entries.delete(key)),
-    *entries() {
-      const iterator = inScope("replica", () => entries.entries()[Symbol.iterator]());
-      const next = () => inScope("replica", () => iterator.next());
-      for (let step = next(); step.done !== true; step = next()) yield step.value;
-    },
   };
 }

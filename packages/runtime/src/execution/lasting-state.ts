@@ -1,6 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { PagedState } from "@destiny/core/service/interface/service";
 import type { Entries, OrderedEntries, TreeView } from "@destiny/core/state-tree/entries";
+import type { SortedEntries } from "@destiny/core/state-tree/sorted-entries";
 
 /**
  * Wraps the state of a service that exists only once in the process, so that the `Replica` of each epoch can
@@ -46,6 +47,7 @@ class SwitchedEntries implements Entries {
     keys: (range) => this.#ordered().keys(range),
     total: (...given) => this.#ordered().total(...given),
   };
+  readonly sorted = (): SortedEntries | undefined => this.#target.sorted?.();
   #target!: Entries;
   /**
    * The offset that is added to the present target's generation, so that generations keep growing when the
