@@ -2,12 +2,18 @@
 import assert from "node:assert/strict";
 import * as proven from "@destiny/core/replica/checkpoints/proven-entry";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
+import { ORDERED_DEPTH, writeOrderedBranch } from "@destiny/core/state-tree/level-9/ordered/branch-bytes";
+import {
+  checkPage,
+  EMPTY_PAGE,
+  entriesOf,
+  findEntry,
+  valueAt,
+} from "@destiny/core/state-tree/level-9/page-bytes";
+import { proofOf, verifyProof } from "@destiny/core/state-tree/level-9/proof";
 import { decodeBranch, decodeRecord } from "@destiny/core/state-tree/node";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
-import { ORDERED_DEPTH, writeOrderedBranch } from "@destiny/core/state-tree/ordered/branch-bytes";
-import { checkPage, EMPTY_PAGE, entriesOf, findEntry, valueAt } from "@destiny/core/state-tree/page-bytes";
 import { differenceOf, withDifference } from "@destiny/core/state-tree/page-difference";
-import { proofOf, verifyProof } from "@destiny/core/state-tree/proof";
 import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
 import { CheckpointProof } from "@destiny/core/wire/peers/progress";

@@ -1,5 +1,5 @@
 import { RESERVED } from "../service/storage/entries.ts";
-import type { Entry } from "../state-tree/page-bytes.ts";
+import type { Entry } from "../state-tree/entries.ts";
 import type { TreeView } from "../state-tree/state-tree.ts";
 import { encodeIndexEntry } from "./index-entry.ts";
 import { STORE_LIMITS } from "./limits.ts";

@@ -1,7 +1,7 @@
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Entry } from "../state-tree/page-bytes.ts";
+import type { Entry } from "../state-tree/entries.ts";
 import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
 import { intervalOf, intervalOfPrefix, NO_BYTES } from "./bytes.ts";
 import { OrderedKeys } from "./ordered-keys.ts";

@@ -1,10 +1,10 @@
 import { compareBytes } from "../kernel/bytes.ts";
 import { invariant, present } from "../kernel/invariant.ts";
 import { WORK } from "../service/values/work.ts";
+import type { Entry } from "../state-tree/entries.ts";
 import {
   compareKey,
   EMPTY_PAGE,
-  type Entry,
   endOf,
   entriesOf,
   FIRST,
@@ -13,7 +13,7 @@ import {
   startOfValue,
   valueAt,
   withEntry,
-} from "../state-tree/page-bytes.ts";
+} from "../state-tree/level-9/page-bytes.ts";
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";

@@ -1,8 +1,18 @@
 import type { Hash } from "../wire/value.ts";
-import type { Total } from "./ordered/totals.ts";
-import type { Entry } from "./page-bytes.ts";
-import type { ScannedPage } from "./scan.ts";
 import type { SortedEntries } from "./sorted-entries.ts";
+import type { Total } from "./totals.ts";
+
+/** A key and its value. Both are views into the page's bytes. */
+export interface Entry {
+  readonly key: Uint8Array;
+  readonly value: Uint8Array;
+}
+
+/** The entries of one page, as views, and the position after that page; null after the last page. */
+export interface ScannedPage {
+  readonly entries: readonly Entry[];
+  readonly next: Uint8Array | null;
+}
 
 /** A map from bytes to bytes. */
 export interface Entries {

@@ -9,8 +9,8 @@ import {
   type OrderedSummary,
   readOrderedBranch,
   writeOrderedBranch,
-} from "./ordered/branch-bytes.ts";
-import { NO_SUMS, type Sums } from "./ordered/totals.ts";
+} from "./level-9/ordered/branch-bytes.ts";
+import { NO_SUMS, type Sums } from "./totals.ts";
 
 /** Number of bits of a path that one branch consumes. */
 export const BRANCH_BITS = 4;

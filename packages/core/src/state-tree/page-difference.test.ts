@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { changed as changedPage, EMPTY_PAGE, findEntry, withEntry } from "./page-bytes.ts";
+import { changed as changedPage, EMPTY_PAGE, findEntry, withEntry } from "./level-9/page-bytes.ts";
 import { differenceOf, withDifference } from "./page-difference.ts";
 
 const key = (number: number): Uint8Array => Uint8Array.of(4, number);

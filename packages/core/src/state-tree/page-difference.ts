@@ -1,6 +1,6 @@
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
-import { compareEntries, endOf, FIRST } from "./page-bytes.ts";
+import { compareEntries, endOf, FIRST } from "./level-9/page-bytes.ts";
 
 /**
  * One instruction of a delta: copy bytes `[from, to)` of the base, then bytes `[start, end)` of the new page.

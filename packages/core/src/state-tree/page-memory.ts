@@ -1,6 +1,6 @@
+import { EMPTY_PAGE } from "./level-9/page-bytes.ts";
+import { DRAFT_BYTES_MAX } from "./level-9/workspace.ts";
 import type { Page } from "./node.ts";
-import { EMPTY_PAGE } from "./page-bytes.ts";
-import { DRAFT_BYTES_MAX } from "./workspace.ts";
 
 /** The room of one page in a slab. A page grows within it until the page is divided. */
 export const FRAME_BYTES = 4_096;

@@ -1,4 +1,4 @@
-import type { Total } from "./ordered/totals.ts";
+import type { Total } from "./totals.ts";
 
 /**
  * What a search has found: an entry, or the gap in which its key would lie. The entry's key lies in `bytes` from

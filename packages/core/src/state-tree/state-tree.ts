@@ -1,7 +1,14 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
-import type { Entries, TreeView } from "./entries.ts";
+import type { Entries, Entry, TreeView } from "./entries.ts";
 import type { HotNodes } from "./hot-nodes.ts";
+import { ORDERED_CELL } from "./level-9/ordered/branch-bytes.ts";
+import { OrderedTree } from "./level-9/ordered/ordered-tree.ts";
+import * as pageBytes from "./level-9/page-bytes.ts";
+import { fits, fitTogether, mayFitTogether, mayMerge } from "./level-9/page-fit.ts";
+import { partOf, pathOf } from "./level-9/path.ts";
+import { scanPage } from "./level-9/scan.ts";
+import { discardDrafts } from "./level-9/workspace.ts";
 import {
   BRANCH_BITS,
   Branch,
@@ -15,16 +22,9 @@ import {
   place,
   spanOf,
 } from "./node.ts";
-import { ORDERED_CELL } from "./ordered/branch-bytes.ts";
-import { OrderedTree } from "./ordered/ordered-tree.ts";
-import * as pageBytes from "./page-bytes.ts";
-import { fits, fitTogether, mayFitTogether, mayMerge } from "./page-fit.ts";
 import { FRAME_BYTES, viewOf } from "./page-memory.ts";
-import { partOf, pathOf } from "./path.ts";
 import { prefetchKeys } from "./read-ahead.ts";
-import { scanPage } from "./scan.ts";
 import { type Replaced, TreeChanges } from "./tree-changes.ts";
-import { discardDrafts } from "./workspace.ts";
 
 export type { Entries, Replaced, TreeView };
 
@@ -171,12 +171,12 @@ export class StateTree implements Entries {
     }
   }
 
-  entries(): Generator<pageBytes.Entry> {
+  entries(): Generator<Entry> {
     return entriesBelow(this.#nodes, this.#root);
   }
 
   /** The entries whose keys begin with this byte. */
-  *part(first: number): Generator<pageBytes.Entry> {
+  *part(first: number): Generator<Entry> {
     const node = this.#nodes.cellsOf(this.#root)[partOf(Uint8Array.of(first))] as Node;
     for (const entry of entriesBelow(this.#nodes, node)) if (entry.key[0] === first) yield entry;
   }
@@ -378,6 +378,6 @@ export function* pagesOf(nodes: HotNodes, node: Node): Generator<Page> {
 }
 
 /** Every entry below a node. */
-function* entriesBelow(nodes: HotNodes, node: Node): Generator<pageBytes.Entry> {
+function* entriesBelow(nodes: HotNodes, node: Node): Generator<Entry> {
   for (const page of pagesOf(nodes, node)) yield* pageBytes.entriesOf(nodes.peek(page));
 }

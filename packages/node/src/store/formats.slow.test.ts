@@ -2,7 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { brotliDecompressSync } from "node:zlib";
-import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
+import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/level-9/page-bytes";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { LogMark } from "./file/unit.ts";
 import { inspectStore } from "./inspection.ts";

@@ -4,8 +4,9 @@ import { attachmentIn, isKept } from "@destiny/core/replica/state/attachments/at
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { UserEntry } from "@destiny/core/replica/state/users/entry-keys";
 import { type Organisation, readOrganisation } from "@destiny/core/replica/state/users/organisations";
+import type { Entry } from "@destiny/core/state-tree/entries";
+import { entriesOf } from "@destiny/core/state-tree/level-9/page-bytes";
 import { type ChildSummary, decodeBranch, spanOf } from "@destiny/core/state-tree/node";
-import { type Entry, entriesOf } from "@destiny/core/state-tree/page-bytes";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";

@@ -57,7 +57,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/core/src/state-tree/sealing.ts",
     find: "if (node.digest !== null) return 1;",
     replace: "if (node.digest !== null || node.depth > 8) return 1;",
-    test: ["packages/core/src/state-tree/state-tree.slow.test.ts", "a seal costs what has changed"],
+    test: ["packages/core/src/state-tree/level-9/state-tree.slow.test.ts", "a seal costs what has changed"],
   },
   "checkpoint-of-later": {
     title: "writes into pages of the state's tree that a checkpoint is being taken of",
@@ -74,7 +74,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source: "S9c, what a restart finds is the newest checkpoint",
     file: HOT_NODES,
     find: "if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);",
-    test: ["packages/core/src/state-tree/state-tree.slow.test.ts", "a node that the disk lost"],
+    test: ["packages/core/src/state-tree/level-9/state-tree.slow.test.ts", "a node that the disk lost"],
   },
   "kept-node-deleted": {
     title: "deletes parts of an older checkpoint from the disk that peers are fetching",

@@ -1,6 +1,6 @@
 import { invariant, present } from "../../kernel/invariant.ts";
 import { WORK } from "../../service/values/work.ts";
-import { HEAD_BYTES } from "../../state-tree/page-bytes.ts";
+import { HEAD_BYTES } from "../../state-tree/level-9/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { contains, type Interval, NO_BYTES } from "../bytes.ts";

@@ -1,6 +1,6 @@
 import { compareBytes, joinBytes } from "../../kernel/bytes.ts";
 import { RESERVED } from "../../service/storage/entries.ts";
-import type { Entry } from "../../state-tree/page-bytes.ts";
+import type { Entry } from "../../state-tree/entries.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Interval } from "../bytes.ts";

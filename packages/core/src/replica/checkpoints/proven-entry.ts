@@ -1,8 +1,8 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
-import { orderedKeyOf } from "../../state-tree/ordered/text-keys.ts";
-import { findEntry } from "../../state-tree/page-bytes.ts";
-import { type EntryProof, verifyOrderedProof, verifyProof } from "../../state-tree/proof.ts";
+import { findEntry } from "../../state-tree/level-9/page-bytes.ts";
+import { type EntryProof, verifyOrderedProof, verifyProof } from "../../state-tree/level-9/proof.ts";
+import { orderedKeyOf } from "../../state-tree/text-keys.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { rootFromPath } from "../../wire/merkle.ts";
 import { type Anchor, pageLeaf } from "../../wire/peers/anchor.ts";

@@ -1,5 +1,5 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
-import type { Total } from "../../state-tree/ordered/totals.ts";
+import type { Total } from "../../state-tree/totals.ts";
 import { Scratch } from "../../wire/scratch.ts";
 import { pooledUtf8 } from "../../wire/utf8.ts";
 import type { EntryWatcher, KeyRange, StateObserver } from "../interface/state-observer.ts";

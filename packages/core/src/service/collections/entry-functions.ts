@@ -1,5 +1,5 @@
 // Runs a user's conversions and key functions on one entry, and names the entry in their errors.
-import { encodeAmounts } from "../../state-tree/ordered/totals.ts";
+import { encodeAmounts } from "../../state-tree/totals.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { CollectionRules, EntryFunction } from "../storage/collection-rules.ts";
 import { VALUE_BYTES_MAX } from "../storage/entries.ts";

@@ -3,7 +3,7 @@
 // because it would look empty. A tree without keys can remain, and is a part of the state's digest.
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { Entries } from "../../state-tree/entries.ts";
-import { keyOfText } from "../../state-tree/ordered/text-keys.ts";
+import { keyOfText } from "../../state-tree/text-keys.ts";
 import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
 import { jsonText } from "../values/canonical-json.ts";
 import type { CollectionChanges } from "./collection-changes.ts";

@@ -1,4 +1,4 @@
-import { NO_SUMS, type Total } from "../../state-tree/ordered/totals.ts";
+import { NO_SUMS, type Total } from "../../state-tree/totals.ts";
 import { seenDownTo, seenUpTo } from "../interface/state-observer.ts";
 import { ORDERED_MARK } from "../storage/entry-map.ts";
 import { freezeClass } from "../values/freeze-class.ts";

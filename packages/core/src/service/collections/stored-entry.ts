@@ -1,4 +1,4 @@
-import { amountsLength } from "../../state-tree/ordered/totals.ts";
+import { amountsLength } from "../../state-tree/totals.ts";
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import { Scratch } from "../../wire/scratch.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";

@@ -1,5 +1,5 @@
 import { present } from "../../kernel/invariant.ts";
-import { numberOf, type Total } from "../../state-tree/ordered/totals.ts";
+import { numberOf, type Total } from "../../state-tree/totals.ts";
 import type { CollectionPage, IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
 import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";

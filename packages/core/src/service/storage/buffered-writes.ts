@@ -1,5 +1,5 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
-import { addTo, amountsIn, NO_SUMS, type Total } from "../../state-tree/ordered/totals.ts";
+import { addTo, amountsIn, NO_SUMS, type Total } from "../../state-tree/totals.ts";
 import type { EntryMap } from "./entry-map.ts";
 import { SortedNames } from "./sorted-names.ts";
 

@@ -1,7 +1,7 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import type { Entries, OrderedEntries, OrderedRange } from "../../state-tree/entries.ts";
-import { keyOfText, textOfKey } from "../../state-tree/ordered/text-keys.ts";
-import { addTo, amountsIn, NO_SUMS, type Total } from "../../state-tree/ordered/totals.ts";
+import { keyOfText, textOfKey } from "../../state-tree/text-keys.ts";
+import { addTo, amountsIn, NO_SUMS, type Total } from "../../state-tree/totals.ts";
 import { type EntryMap, isOrderedName, ORDERED_MARK } from "./entry-map.ts";
 import { PagedMap } from "./paged-map.ts";
 import { SortedNames } from "./sorted-names.ts";

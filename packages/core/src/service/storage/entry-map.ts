@@ -1,5 +1,5 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
-import type { Total } from "../../state-tree/ordered/totals.ts";
+import type { Total } from "../../state-tree/totals.ts";
 
 /** The beginning of the names that are stored in the ordered tree. No name in the hashed tree begins like this. */
 export const ORDERED_MARK = "#:";

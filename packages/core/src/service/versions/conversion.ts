@@ -1,5 +1,5 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
-import type { Total } from "../../state-tree/ordered/totals.ts";
+import type { Total } from "../../state-tree/totals.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
 import { indexBuilding } from "../collections/errors.ts";
 import { withoutIndexes } from "../collections/layout-rules.ts";

@@ -1,4 +1,4 @@
-import { splitAmounts } from "../../state-tree/ordered/totals.ts";
+import { splitAmounts } from "../../state-tree/totals.ts";
 import { amountsOf, convertEntry, indexKeysOf, storedData } from "../collections/entry-functions.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "../collections/errors.ts";
 import type { DueConversion, NextCollection, NextVersion } from "../interface/preparation.ts";

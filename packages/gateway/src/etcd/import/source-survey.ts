@@ -1,7 +1,7 @@
 import { errorText } from "@destiny/core/kernel/thrown";
 import { COPIED_BYTES_MAX } from "@destiny/core/key-value/index-entry";
 import { LEASE_LIMITS } from "@destiny/core/key-value/limits";
-import { HEAD_BYTES } from "@destiny/core/state-tree/page-bytes";
+import { HEAD_BYTES } from "@destiny/core/state-tree/level-9/page-bytes";
 import type { Int64, PutRequest } from "../messages.ts";
 import { putOf } from "../store-steps.ts";
 import type { EtcdSource, SourceEntry } from "./etcd-source.ts";

@@ -2,7 +2,7 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
+import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/level-9/page-bytes";
 import { type Job, JobThreads } from "@destiny/system/threads/job-threads";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Store } from "../store.ts";

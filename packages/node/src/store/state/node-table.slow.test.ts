@@ -2,8 +2,8 @@ import { cpSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writ
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DamagedRecordError } from "@destiny/core/log/log-format";
+import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/level-9/page-bytes";
 import type { SavedNodes } from "@destiny/core/state-tree/node-store";
-import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/page-bytes";
 import { afterEach, expect, test } from "vitest";
 import { DataFile } from "../file/data-file.ts";
 import { dataPath } from "../file/layout.ts";

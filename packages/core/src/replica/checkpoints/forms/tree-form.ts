@@ -1,9 +1,9 @@
 import { invariant } from "../../../kernel/invariant.ts";
 import type { PagedState } from "../../../service/interface/service.ts";
+import type { Entry } from "../../../state-tree/entries.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Branch, childrenOf, type Node } from "../../../state-tree/node.ts";
 import type { SavedNodes } from "../../../state-tree/node-store.ts";
-import type { Entry } from "../../../state-tree/page-bytes.ts";
 import { Sealing } from "../../../state-tree/sealing.ts";
 import { type Entries, type Replaced, StateTree, type TreeView } from "../../../state-tree/state-tree.ts";
 import { MerkleTree } from "../../../wire/merkle.ts";

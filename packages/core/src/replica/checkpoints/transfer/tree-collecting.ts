@@ -1,6 +1,8 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { InvariantViolation, present } from "../../../kernel/invariant.ts";
 import { type HotNodes, measure } from "../../../state-tree/hot-nodes.ts";
+import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/level-9/ordered/branch-bytes.ts";
+import { checkPage, EMPTY_PAGE } from "../../../state-tree/level-9/page-bytes.ts";
 import {
   BRANCH_BITS,
   Branch,
@@ -15,8 +17,6 @@ import {
   place,
   stubOf,
 } from "../../../state-tree/node.ts";
-import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
-import { checkPage, EMPTY_PAGE } from "../../../state-tree/page-bytes.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
 import {
   FetchNodes,

@@ -1,9 +1,9 @@
 import type { Port } from "../../../effects/port.ts";
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
+import { ORDERED_DEPTH } from "../../../state-tree/level-9/ordered/branch-bytes.ts";
+import { type EntryProof, orderedProofOf, proofOf } from "../../../state-tree/level-9/proof.ts";
 import { BRANCH_BITS, Branch, cellOf, type Node } from "../../../state-tree/node.ts";
-import { ORDERED_DEPTH } from "../../../state-tree/ordered/branch-bytes.ts";
-import { type EntryProof, orderedProofOf, proofOf } from "../../../state-tree/proof.ts";
 import {
   type FetchNodes,
   NODES_BYTES_MAX,

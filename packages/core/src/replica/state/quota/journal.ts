@@ -1,8 +1,8 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { ServiceTraits } from "../../../service/interface/service-traits.ts";
-import { hashedKeyOf } from "../../../state-tree/ordered/text-keys.ts";
-import { HEAD_BYTES } from "../../../state-tree/page-bytes.ts";
+import { HEAD_BYTES } from "../../../state-tree/level-9/page-bytes.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
+import { hashedKeyOf } from "../../../state-tree/text-keys.ts";
 import type { Hash } from "../../../wire/value.ts";
 
 /** The change of one entry by one command. A size is 0 if the entry is absent. */

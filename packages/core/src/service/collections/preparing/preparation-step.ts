@@ -1,5 +1,5 @@
 import { present } from "../../../kernel/invariant.ts";
-import { encodeAmounts, splitAmounts } from "../../../state-tree/ordered/totals.ts";
+import { encodeAmounts, splitAmounts } from "../../../state-tree/totals.ts";
 import type { Derived, NextCollection, NextVersion } from "../../interface/preparation.ts";
 import { functionGuard } from "../../values/function-guard.ts";
 import type { Catalog } from "../catalog.ts";

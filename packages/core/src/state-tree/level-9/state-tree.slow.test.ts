@@ -2,14 +2,14 @@ import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
-import { DecodeError } from "../wire/reader.ts";
-import { DamagedStateError, HotNodes } from "./hot-nodes.ts";
-import type { Branch } from "./node.ts";
-import { MemoryNodes } from "./node-store.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import { DamagedStateError, HotNodes } from "../hot-nodes.ts";
+import type { Branch } from "../node.ts";
+import { MemoryNodes } from "../node-store.ts";
+import { Sealing } from "../sealing.ts";
+import { pagesOf, StateTree } from "../state-tree.ts";
 import { checkPage, entriesOf } from "./page-bytes.ts";
 import { PAGE_BYTES_MAX } from "./page-fit.ts";
-import { Sealing } from "./sealing.ts";
-import { pagesOf, StateTree } from "./state-tree.ts";
 
 const RUNS = { numRuns: 50 };
 

@@ -1,9 +1,9 @@
 // How a branch of the ordered tree is encoded.
-import type { Digest } from "../../kernel/ids.ts";
-import { Leaf } from "../../wire/merkle.ts";
-import { DecodeError, type Reader } from "../../wire/reader.ts";
-import { Writer } from "../../wire/writer.ts";
-import { NO_SUMS, type Sums } from "./totals.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { Leaf } from "../../../wire/merkle.ts";
+import { DecodeError, type Reader } from "../../../wire/reader.ts";
+import { Writer } from "../../../wire/writer.ts";
+import { NO_SUMS, type Sums } from "../../totals.ts";
 
 /** The cell of the state tree's root that holds the root of the ordered tree, from its first write on. */
 export const ORDERED_CELL = 15;

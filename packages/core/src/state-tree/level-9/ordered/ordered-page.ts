@@ -1,10 +1,10 @@
 // How a page of the ordered tree is split and joined. The places of the cuts are part of the state's digest.
-import { Leaf } from "../../wire/merkle.ts";
+import { Leaf } from "../../../wire/merkle.ts";
+import { addTo, amountsIn, NO_SUMS, type Total } from "../../totals.ts";
 import { endOf, FIRST, keyAt, startOfValue } from "../page-bytes.ts";
 import { fits } from "../page-fit.ts";
 import { newDraft } from "../workspace.ts";
 import { boundOf } from "./branch-bytes.ts";
-import { addTo, amountsIn, NO_SUMS, type Total } from "./totals.ts";
 
 /** Rising keys fill a page up to this size, which leaves its values room to grow. */
 const FILLED_BYTES = 3_800;

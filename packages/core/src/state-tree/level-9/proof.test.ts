@@ -2,11 +2,11 @@ import { hash as hashOf } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { DecodeError } from "../wire/reader.ts";
-import { HotNodes } from "./hot-nodes.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import { HotNodes } from "../hot-nodes.ts";
+import { Sealing } from "../sealing.ts";
+import { StateTree } from "../state-tree.ts";
 import { type EntryProof, proofOf, verifyProof } from "./proof.ts";
-import { Sealing } from "./sealing.ts";
-import { StateTree } from "./state-tree.ts";
 
 const RUNS = { numRuns: 200 };
 

@@ -1,4 +1,4 @@
-import type { Digest } from "../kernel/ids.ts";
+import type { Digest } from "../../kernel/ids.ts";
 
 /**
  * The path of a key in the state tree: the key's digest, with its first four bits replaced by the low four

@@ -1,5 +1,5 @@
 // Which entries share a page.
-import { type Branch, type Node, Page, spanOf } from "./node.ts";
+import { type Branch, type Node, Page, spanOf } from "../node.ts";
 import { isIndivisible } from "./page-bytes.ts";
 
 /**

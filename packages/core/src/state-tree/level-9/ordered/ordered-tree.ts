@@ -1,18 +1,18 @@
-import { invariant } from "../../kernel/invariant.ts";
-import type { OrderedEntries, OrderedRange, WriteWatcher } from "../entries.ts";
-import type { HotNodes } from "../hot-nodes.ts";
-import { Branch, CELLS, type Node, PAGE_BYTES_LIMIT, Page } from "../node.ts";
+import { invariant } from "../../../kernel/invariant.ts";
+import type { OrderedEntries, OrderedRange, WriteWatcher } from "../../entries.ts";
+import type { HotNodes } from "../../hot-nodes.ts";
+import { Branch, CELLS, type Node, PAGE_BYTES_LIMIT, Page } from "../../node.ts";
+import { FRAME_BYTES, viewOf } from "../../page-memory.ts";
+import { prefetchKeys } from "../../read-ahead.ts";
+import { addTo, amountsIn, NO_SUMS, type Total } from "../../totals.ts";
+import type { TreeChanges } from "../../tree-changes.ts";
 import { changed, EMPTY_PAGE, endOf, FIRST, startOfValue, valueAt } from "../page-bytes.ts";
 import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
-import { FRAME_BYTES, viewOf } from "../page-memory.ts";
-import { prefetchKeys } from "../read-ahead.ts";
-import type { TreeChanges } from "../tree-changes.ts";
 import { discardDrafts } from "../workspace.ts";
 import { ORDERED_DEPTH, ORDERED_KEY_BYTES_MAX } from "./branch-bytes.ts";
 import { childFor, KeySearch } from "./key-search.ts";
 import { addEntries, type Piece, pageWith, splitPage } from "./ordered-page.ts";
 import { keysInRange, totalBelow } from "./ordered-ranges.ts";
-import { addTo, amountsIn, NO_SUMS, type Total } from "./totals.ts";
 
 /** A branch with fewer children is joined with a neighbour. */
 const CHILDREN_MIN = 4;

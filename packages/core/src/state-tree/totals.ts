@@ -1,5 +1,5 @@
 // A value of the ordered tree may begin with amounts, as in `=12,0.5;`. Each node has the sums of the amounts below it.
-import { decodeUtf8 } from "../../wire/utf8.ts";
+import { decodeUtf8 } from "../wire/utf8.ts";
 
 const AMOUNTS_START = 0x3d;
 const AMOUNTS_END = 0x3b;

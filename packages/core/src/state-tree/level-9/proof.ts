@@ -1,8 +1,8 @@
-import type { Digest } from "../kernel/ids.ts";
-import { DecodeError } from "../wire/reader.ts";
-import type { Hash } from "../wire/value.ts";
-import type { HotNodes } from "./hot-nodes.ts";
-import { Branch, type ChildSummary, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from "./node.ts";
+import type { Digest } from "../../kernel/ids.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import type { Hash } from "../../wire/value.ts";
+import type { HotNodes } from "../hot-nodes.ts";
+import { Branch, type ChildSummary, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from "../node.ts";
 import { ORDERED_CELL } from "./ordered/branch-bytes.ts";
 import { childFor } from "./ordered/key-search.ts";
 import { checkPage, findEntry, valueAt } from "./page-bytes.ts";

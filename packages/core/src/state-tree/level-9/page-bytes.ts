@@ -1,6 +1,7 @@
-import { Leaf } from "../wire/merkle.ts";
-import { DecodeError } from "../wire/reader.ts";
-import { Writer } from "../wire/writer.ts";
+import { Leaf } from "../../wire/merkle.ts";
+import { DecodeError } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import type { Entry } from "../entries.ts";
 import { DRAFT_BYTES_MAX, newDraft } from "./workspace.ts";
 
 /** Size of an entry's header: the key's length (16 bits) and the value's length (32 bits), little-endian. */
@@ -13,12 +14,6 @@ export const EMPTY_PAGE: Uint8Array = Uint8Array.of(Leaf.TreePage);
 
 /** Pages are divided and merged here, because moving an entry within one array needs no view of that entry. */
 const WORKSPACE = new Uint8Array(2 * DRAFT_BYTES_MAX);
-
-/** A key and its value. Both are views into the page's bytes. */
-export interface Entry {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
-}
 
 /** The offset of the key's entry or, if the key is absent, the complement (`~`) of its insertion offset. */
 export function findEntry(page: Uint8Array, key: Uint8Array): number {

@@ -1,14 +1,9 @@
-import { DIGEST_BYTES } from "../kernel/ids.ts";
-import { toDigest } from "../wire/reader.ts";
-import type { HotNodes } from "./hot-nodes.ts";
-import { BRANCH_BITS, Branch, cellOf, type Node } from "./node.ts";
-import { type Entry, entriesOf } from "./page-bytes.ts";
-
-/** The entries of one page, as views, and the position after that page; null after the last page. */
-export interface ScannedPage {
-  readonly entries: readonly Entry[];
-  readonly next: Uint8Array | null;
-}
+import { DIGEST_BYTES } from "../../kernel/ids.ts";
+import { toDigest } from "../../wire/reader.ts";
+import type { ScannedPage } from "../entries.ts";
+import type { HotNodes } from "../hot-nodes.ts";
+import { BRANCH_BITS, Branch, cellOf, type Node } from "../node.ts";
+import { entriesOf } from "./page-bytes.ts";
 
 /**
  * Reads one page of the entries of a part of the state. `position` is a path in the tree, or empty for the

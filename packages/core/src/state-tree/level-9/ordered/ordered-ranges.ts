@@ -1,11 +1,11 @@
 // Reads of ranges of the ordered tree.
-import type { OrderedRange } from "../entries.ts";
-import type { HotNodes } from "../hot-nodes.ts";
-import { Branch, type Node } from "../node.ts";
+import type { OrderedRange } from "../../entries.ts";
+import type { HotNodes } from "../../hot-nodes.ts";
+import { Branch, type Node } from "../../node.ts";
+import { addTo, NO_SUMS, type Total } from "../../totals.ts";
 import { endOf, FIRST, keyAt } from "../page-bytes.ts";
 import { KeySearch } from "./key-search.ts";
 import { addEntries } from "./ordered-page.ts";
-import { addTo, NO_SUMS, type Total } from "./totals.ts";
 
 /** A loop over a range asks for its keys in portions, so this many portions are read ahead. */
 const LIMITS_AHEAD = 4;

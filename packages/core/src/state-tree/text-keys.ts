@@ -1,7 +1,7 @@
 // A text as a key of the ordered tree. Each UTF-16 code unit is encoded by itself, as in CESU-8, so the bytes are
 // ordered as `<` orders the texts, and a bound may end within a surrogate pair.
-import { Scratch } from "../../wire/scratch.ts";
-import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../../wire/utf8.ts";
+import { Scratch } from "../wire/scratch.ts";
+import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../wire/utf8.ts";
 
 const KEY = new Scratch(1_024);
 const SURROGATE_START = 0xed;
