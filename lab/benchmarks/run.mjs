@@ -16,6 +16,7 @@ const BENCHMARKS = {
   counts: ["the JavaScript calls, system calls and bytes of one command"],
   crypto: ["signatures and certificates"],
   engine: ["the simulator's queue of events"],
+  execution: ["one replica's state machine without a cluster, alone or compared with another build"],
   fairness: ["one client's calls beside the most costly requests of another"],
   links: ["protocols and etcd on limited links"],
   "links-model": ["the simulator, compared with the recorded runs on limited links"],

@@ -1,9 +1,9 @@
 // The rows with which both systems begin. Members are in the order of the columns of tables.sql.
-import { randomBytes } from "node:crypto";
+import { happens, text, uniform } from "../cluster/chance.ts";
 import { DISTRICTS, type Row } from "./tables.ts";
-import { happens, lastNameOf, numbersTo, type Sizes, skewed, uniform } from "./workload.ts";
+import { lastNameOf, numbersTo, type Sizes, skewed } from "./workload.ts";
 
-const CHARACTERS = randomBytes(1_000_000).toString("base64url");
+const FILLED_AT = Date.UTC(2026, 0);
 const FIRST_PAYMENT = 1_000;
 const DELIVERED_SHARE = 0.7;
 
@@ -36,7 +36,7 @@ function* customersOf(sizes: Sizes, warehouse: number, district: number): Genera
       lastName,
       ...address(),
       phone: text(16),
-      joinedAt: Date.now(),
+      joinedAt: FILLED_AT,
       credit: happens(10) ? "BC" : "GC",
       creditLimit: 5_000_000,
       discountRate: uniform(0, 5_000),
@@ -47,7 +47,7 @@ function* customersOf(sizes: Sizes, warehouse: number, district: number): Genera
       remark: text(300, 500),
     };
     yield ["customers", payer, customer];
-    const receipt = { warehouse, district, payer, paidAt: Date.now(), amount: FIRST_PAYMENT };
+    const receipt = { warehouse, district, payer, paidAt: FILLED_AT, amount: FIRST_PAYMENT };
     // These keys precede all rising ids.
     const key = payer.map((part) => `${part}`.padStart(6, "0")).join("");
     yield ["history", key, { ...receipt, remark: text(12, 24) }];
@@ -59,7 +59,7 @@ function* ordersOf(sizes: Sizes, supplier: number, district: number): Generator<
   for (const customer of numbersTo(sizes.customers)) shuffled.splice(uniform(0, customer - 1), 0, customer);
   for (const [at, customer] of shuffled.entries()) {
     const key = [supplier, district, at + 1];
-    const enteredAt = Date.now();
+    const enteredAt = FILLED_AT;
     const lineCount = uniform(5, 15);
     const isDelivered = at < DELIVERED_SHARE * sizes.customers;
     const [carrier, deliveredAt] = isDelivered ? [uniform(1, 10), enteredAt] : [null, null];
@@ -88,9 +88,4 @@ function address(): object {
 
 function itemRemark(): string {
   return text(9, 21) + (happens(10) ? "ORIGINAL" : text(8)) + text(9, 21);
-}
-
-function text(shortest: number, longest = shortest): string {
-  const start = uniform(0, CHARACTERS.length - longest);
-  return CHARACTERS.slice(start, start + uniform(shortest, longest));
 }

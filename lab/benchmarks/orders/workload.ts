@@ -1,5 +1,5 @@
 // What both systems take from TPC-C: the sizes, the mix, the distributions and the consistency conditions.
-import { randomInt } from "node:crypto";
+import { uniform } from "../cluster/chance.ts";
 import { sumOf } from "../cluster/statistics.ts";
 import type { Audit } from "./service.ts";
 import { DISTRICTS } from "./tables.ts";
@@ -19,15 +19,6 @@ const SYLLABLES = ["BAR", "OUGHT", "ABLE", "PRI", "PRES", "ESE", "ANTI", "CALLY"
 export function sizesOf(warehouses: number, scale: number): Sizes {
   const names = Math.ceil(1_000 * scale);
   return { warehouses, items: 100 * names, customers: 3 * names, names };
-}
-
-/** Both bounds are included. */
-export function uniform(least: number, most: number): number {
-  return randomInt(least, most + 1);
-}
-
-export function happens(percentage: number): boolean {
-  return randomInt(100) < percentage;
 }
 
 /** The number of an item, a customer or a name, from 1 on. Some numbers are much more likely than others. */
