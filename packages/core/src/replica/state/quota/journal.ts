@@ -1,9 +1,11 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { ServiceTraits } from "../../../service/interface/service-traits.ts";
-import { HEAD_BYTES } from "../../../state-tree/level-9/page-bytes.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { hashedKeyOf } from "../../../state-tree/text-keys.ts";
 import type { Hash } from "../../../wire/value.ts";
+
+/** What an entry counts beside its key and value. Stored records of owners and charges have this size at all levels. */
+const ENTRY_BYTES = 7;
 
 /** The change of one entry by one command. A size is 0 if the entry is absent. */
 export interface EntryChange {
@@ -84,7 +86,6 @@ export function byEntry(changes: readonly EntryChange[]): EntryChange[] {
   return [...entries.values()];
 }
 
-/** The size of an entry in the tree, whose keys begin with the byte of their part. */
 function sizeOf(key: Uint8Array, value: Uint8Array | undefined): number {
-  return value === undefined ? 0 : HEAD_BYTES + 1 + key.length + value.length;
+  return value === undefined ? 0 : ENTRY_BYTES + key.length + value.length;
 }

@@ -57,8 +57,7 @@ export class StateSizes {
     this.disks = new DiskReports(options.hostKeys, options.faults.oneCorrect);
     this.isPaged = service.state.moveInto === undefined;
     this.quotaBytes = parameters.quotaBytes ?? UNLIMITED;
-    const own = { bytes: () => this.serviceBytes, history: () => this.history() };
-    this.account = new StorageAccount(options, own, this.disks);
+    this.account = new StorageAccount(options, this, this.disks);
   }
 
   /** The size of the service's state with its history, the idempotency keys, and the events. */
@@ -98,10 +97,15 @@ export class StateSizes {
     return traits.historyIn?.(this.serviceEntries) ?? null;
   }
 
+  /** The history counts a few bytes more for each of its entries than the tree of feature level 10 does. */
+  dataBytes(history: KeptHistory | null): number {
+    return Math.max(0, this.serviceBytes - (history?.storedBytes ?? 0));
+  }
+
   countedBytes(withHistory: boolean): number {
     const history = this.history();
     if (!history) return this.serviceBytes + this.attachedBytes;
-    return this.serviceBytes - history.storedBytes + (withHistory ? history.countedBytes : 0);
+    return this.dataBytes(history) + (withHistory ? history.countedBytes : 0);
   }
 
   /** The quota, and the disks if they are reported. A cluster without a quota has no reserve on its disks either. */

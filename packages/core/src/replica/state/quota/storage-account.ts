@@ -41,8 +41,8 @@ export interface AccountedParts {
 }
 
 interface ServicePart {
-  /** The size of the service's state with the store's history. */
-  bytes(): number;
+  /** The size of the service's state without this history. */
+  dataBytes(history: KeptHistory | null): number;
   history(): KeptHistory | null;
 }
 
@@ -144,9 +144,9 @@ export class StorageAccount {
     return { replyBytes: clients.replyBytesOf(identity), idempotencyBytes: keys.bytesOf(identity) };
   }
 
-  retentionOf({ storedBytes }: KeptHistory): Retention {
+  retentionOf(kept: KeptHistory): Retention {
     const { history, compacted } = this.limits;
-    const dataBytes = this.#service.bytes() - storedBytes;
+    const dataBytes = this.#service.dataBytes(kept);
     return { bytesKept: this.#inQuota(history, dataBytes), compactedBytesKept: compacted };
   }
 
@@ -163,7 +163,7 @@ export class StorageAccount {
     const stored = changes?.storedBytes ?? 0;
     const history = changes?.countedBytes ?? 0;
     return {
-      data: this.#service.bytes() - stored,
+      data: this.#service.dataBytes(changes),
       history,
       compacted: stored - history,
       events: events.storedBytes,

@@ -89,7 +89,10 @@ export type ValuesByName = ReadonlyMap<string, Uint8Array>;
 /** A part of the state that lives outside the tree and is copied into the tree before each checkpoint. */
 export interface CopiedPart {
   readonly part: Part;
-  /** Writes the changed values to the tree, or all values if `all` is set. */
+  /**
+   * Writes the changed values to the tree, or all values if `all` is set. The tree's shape depends on the order of
+   * the writes, so they are sorted. A replica that has restarted may also write equal values, which changes nothing.
+   */
   copyToTree(all: boolean): void;
   /** Replaces the part's contents with the values read from the tree. Throws DecodeError. */
   load(found: ValuesByName): void;
@@ -124,7 +127,8 @@ export class PagedPart implements CopiedPart {
 
   copyToTree(all: boolean): void {
     const { pageCount } = this.#state;
-    const dirty = this.#state.takeDirty();
+    // A service's own state may list its pages in any order.
+    const dirty = Uint32Array.from(this.#state.takeDirty()).sort();
     for (const index of all ? Array.from({ length: pageCount }, (_, each) => each) : dirty) {
       if (index < pageCount) this.#entries.put(pageName(index), this.#state.page(index));
     }
@@ -157,7 +161,8 @@ export class ClientPart implements CopiedPart {
   }
 
   copyToTree(all: boolean): void {
-    for (const [client, record] of this.#clients.takeRecords(all)) {
+    const records = this.#clients.takeRecords(all).toSorted(([a], [b]) => (a < b ? -1 : 1));
+    for (const [client, record] of records) {
       const name = writeClient(new Writer(64), client).finish();
       if (record === null) this.#entries.delete(name);
       else this.#entries.put(name, record);
