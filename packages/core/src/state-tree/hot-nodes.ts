@@ -13,12 +13,18 @@ import {
   Page,
 } from "./node.ts";
 import type { NodeStore } from "./node-store.ts";
-import { FRAME_BYTES, PageMemory, viewOf } from "./page-memory.ts";
+import { HELD_PER_USED, PageMemory, spaceOf, viewOf } from "./page-memory.ts";
 
 /** Capacity of the cache of nodes that are also on disk, on a small machine and without a driver: 96 MiB. */
 export const HOT_BYTES_MAX = 100_663_296;
-/** The estimated heap overhead of a page with a buffer of its own, of a branch, and of each child of a branch. */
-const PAGE_OVERHEAD = 300;
+/** Unsaved pages take up to 64 MiB beside the cache, and beyond that the room of cached nodes. */
+const UNSAVED_BYTES_BESIDE = 67_108_864;
+/**
+ * The share of the cache that changed pages may take. They serve reads like cached pages, and each further change of
+ * such a page spares a write.
+ */
+const CHANGED_SHARE = 1 / 2;
+/** The estimated heap overhead of a branch, and of each child of a branch. */
 const BRANCH_OVERHEAD = 280;
 const CHILD_OVERHEAD = 170;
 
@@ -40,7 +46,7 @@ export class DamagedStateError extends Error {
 /**
  * The cache of tree nodes, shared by all state trees of one replica. Nodes that were not used recently are
  * evicted (clock algorithm) and read from disk on demand. A node that is read from disk is verified against
- * the digest in its parent.
+ * the digest in its parent, unless the store has checksums and the node stays in this replica.
  */
 export class HotNodes {
   readonly hash: Hash;
@@ -52,7 +58,9 @@ export class HotNodes {
   /** The cached nodes that are also on disk, and so may be evicted. */
   #evictable: Node[] = [];
   #evictionCursor = 0;
-  #bytes = 0;
+  /** What the cached nodes take in the `PageMemory`, and on the heap. */
+  #pageBytes = 0;
+  #heapBytes = 0;
   #droppedCount = 0;
   #hits = 0;
   #misses = 0;
@@ -94,18 +102,19 @@ export class HotNodes {
     }
   }
 
-  /** Estimated size of the cached nodes that are also on disk. */
+  /** The memory that counts against the cache's limit, with the free frames that its pages may keep. */
   get bytes(): number {
-    return this.#bytes;
+    const pageBytes = Math.max(this.#pageBytes, this.memory.usedBytes - UNSAVED_BYTES_BESIDE);
+    return this.#heapBytes + Math.ceil(HELD_PER_USED * pageBytes);
   }
 
   get usage(): CacheUsage {
-    return { bytes: this.#bytes, limitBytes: this.#bytesMax, hits: this.#hits, misses: this.#misses };
+    return { bytes: this.bytes, limitBytes: this.#bytesMax, hits: this.#hits, misses: this.#misses };
   }
 
-  /** The room that is left in the cache. */
-  get freeBytes(): number {
-    return Math.max(0, this.#bytesMax - this.#bytes);
+  /** The size of changed pages above which they should be saved ahead of the next checkpoint. */
+  get changedBytesMax(): number {
+    return UNSAVED_BYTES_BESIDE + CHANGED_SHARE * this.#bytesMax;
   }
 
   /** As `NodeStore.isBusy`. No result may depend on it. */
@@ -115,7 +124,7 @@ export class HotNodes {
 
   /** A brief view of a page's bytes, which are loaded into the cache if necessary. */
   bytesOf(page: Page): Uint8Array {
-    if (page.buffer !== null) {
+    if (page.bytes !== null) {
       // Only a second access protects a page, so pages that are read once are evicted first.
       page.isUsed = true;
       this.#hits += 1;
@@ -123,7 +132,9 @@ export class HotNodes {
     }
     this.#misses += 1;
     const stored = this.#read(page.id, true);
-    if (this.hash(stored) !== page.digest) throw this.#damageError(page.id);
+    if (stored.length !== page.length) throw this.#damageError(page.id);
+    page.isUnverified = this.#store.hasChecksums === true;
+    if (!page.isUnverified) this.#verify(page, stored);
     this.memory.setCopy(page, stored);
     this.#addToCache(page);
     return viewOf(page);
@@ -134,16 +145,28 @@ export class HotNodes {
    * change. The node is not added to the cache.
    */
   peek(node: Node): Uint8Array {
-    if (node instanceof Page && node.buffer !== null) return viewOf(node).slice();
+    if (node instanceof Page && node.bytes !== null) return viewOf(node).slice();
     if (node instanceof Branch && node.cells !== null) return encodeBranch(node.cells, node.depth);
     const record = this.#read(node.id);
     const bytes = node instanceof Page ? record : encodedIn(record);
-    if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);
+    if (this.#store.hasChecksums !== true) this.#verify(node, bytes);
     return bytes;
   }
 
-  /** Lets other pages have the memory of evicted pages. To be called between commands, when no brief view is left. */
+  /** As {@link peek}, for a saved node that leaves this replica. Others would blame the replica for wrong bytes. */
+  peekVerified(node: Node): Uint8Array {
+    const bytes = this.peek(node);
+    const isKnown = node instanceof Page && node.bytes !== null && !node.isUnverified;
+    if (!isKnown && this.#store.hasChecksums === true) this.#verify(node, bytes);
+    return bytes;
+  }
+
+  /**
+   * Lets other pages have the memory of evicted pages, for which any page may move. To be called between commands,
+   * when no brief view is left.
+   */
   reuseEvicted(): void {
+    this.#makeRoom();
     this.memory.reuse();
   }
 
@@ -151,7 +174,7 @@ export class HotNodes {
   passOn(page: Page, next: Page): void {
     const bytes = this.bytesOf(page);
     if (page.id === 0) return this.memory.setCopy(next, bytes);
-    this.#bytes -= estimatedBytes(page);
+    this.#count(page, -1);
     this.memory.move(page, next);
     this.#noteDropped();
   }
@@ -196,7 +219,7 @@ export class HotNodes {
   peekCells(branch: Branch): Node[] {
     if (branch.cells !== null) return branch.cells;
     const { encoded, cells } = this.#readAndDecode(branch.id, branch.depth);
-    if (this.hash(encoded) !== branch.digest) throw this.#damageError(branch.id);
+    if (this.#store.hasChecksums !== true) this.#verify(branch, encoded);
     return cells;
   }
 
@@ -220,6 +243,7 @@ export class HotNodes {
   /** Writes a page to the store. The page may be evicted afterwards. */
   save(page: Page, digest: Digest): void {
     page.digest = digest;
+    this.memory.fit(page);
     this.#save(page, viewOf(page));
   }
 
@@ -253,10 +277,19 @@ export class HotNodes {
   }
 
   #addToCache(node: Node): void {
-    this.#bytes += estimatedBytes(node);
-    while (this.#bytes > this.#bytesMax && this.#evictable.length > 0) this.#sweep();
+    this.#count(node, 1);
+    this.#makeRoom();
     // The new node is never evicted, whatever the limit is: the caller needs that node.
     this.#evictable.push(node);
+  }
+
+  #count(node: Node, sign: 1 | -1): void {
+    if (node instanceof Page) this.#pageBytes += sign * spaceOf(node);
+    else this.#heapBytes += sign * heapBytesOf(node);
+  }
+
+  #makeRoom(): void {
+    while (this.bytes > this.#bytesMax && this.#evictable.length > 0) this.#sweep();
   }
 
   /** One step of the clock algorithm: evicts the node at the hand unless it was used since the last visit. */
@@ -275,9 +308,13 @@ export class HotNodes {
   }
 
   #evict(node: Node): void {
-    this.#bytes -= estimatedBytes(node);
+    this.#count(node, -1);
     if (node instanceof Page) this.memory.release(node);
     else node.cells = null;
+  }
+
+  #verify(node: Node, bytes: Uint8Array): void {
+    if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);
   }
 
   #readAndDecode(id: number, depth: number): ReturnType<typeof decodeRecord> {
@@ -323,9 +360,7 @@ export function measure(branch: Branch, cells: readonly Node[]): void {
   }
 }
 
-function estimatedBytes(node: Node): number {
-  if (!isLoaded(node)) return 0;
-  if (!(node instanceof Page))
-    return BRANCH_OVERHEAD + node.branchBytes + CHILD_OVERHEAD * Math.min(node.pages, CELLS);
-  return node.hasFrame ? FRAME_BYTES : PAGE_OVERHEAD + node.length;
+function heapBytesOf(branch: Branch): number {
+  if (branch.cells === null) return 0;
+  return BRANCH_OVERHEAD + branch.branchBytes + CHILD_OVERHEAD * Math.min(branch.pages, CELLS);
 }

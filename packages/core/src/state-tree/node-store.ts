@@ -17,6 +17,11 @@ export interface NodeStore {
   readonly isBehind: boolean;
   /** Whether the disk has enough to do, so that a checkpoint need not hurry. True well before `isBehind`. */
   readonly isBusy?: boolean;
+  /**
+   * Whether {@link read} throws unless a node matches a checksum over its id and bytes. The replica then computes no
+   * digest of a node that it reads for itself.
+   */
+  readonly hasChecksums?: boolean;
   /** The memory in which a replica may cache nodes of this store. */
   readonly cacheBytesMax?: number | undefined;
   /**

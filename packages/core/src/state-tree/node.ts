@@ -38,11 +38,13 @@ export class Page {
   /** The token of the tree that may still change the bytes in place, or null. See `StateTree`. */
   readonly owner: Owner | null;
   length: number;
-  /** Null while the bytes are only on disk. `PageMemory` sets it. Read the bytes through `HotNodes.bytesOf`. */
-  buffer: ArrayBufferLike | null = null;
+  /** Null while the bytes are only on disk. See `Framed`. Read the bytes through `HotNodes.bytesOf`. */
+  bytes: Uint8Array | null = null;
   offset = 0;
-  /** Whether the bytes lie in a frame of the `PageMemory`, and not in a buffer of their own. */
-  hasFrame = false;
+  room = 0;
+  frame = 0;
+  /** Whether the bytes in memory were read from the store without a check against the digest. */
+  isUnverified = false;
   digest: Digest | null = null;
   /** The page's id in the node store; 0 until the page is written. */
   id = 0;
@@ -112,7 +114,7 @@ export type Node = Page | Branch;
 
 /** Whether a node's content is in memory. */
 export function isLoaded(node: Node): boolean {
-  return (node instanceof Page ? node.buffer : node.cells) !== null;
+  return (node instanceof Page ? node.bytes : node.cells) !== null;
 }
 
 /** A branch's description of one child, which suffices to fetch the child and to verify it. */

@@ -1,92 +1,164 @@
-import { EMPTY_PAGE } from "./level-9/page-bytes.ts";
-import { DRAFT_BYTES_MAX } from "./level-9/workspace.ts";
-import type { Page } from "./node.ts";
+import { FREE_SHARE, type Framed, Frames, Slabs } from "./frames.ts";
 
-/** The room of one page in a slab. A page grows within it until the page is divided. */
-export const FRAME_BYTES = 4_096;
-/** Each slab is as large as all earlier ones together, within these limits. */
-const SLAB_BYTES = { min: 16_384, max: 16_777_216 } as const;
-/** No further frame is made while so many wait for their reuse: 64 MiB. */
+export type { Framed };
+
+/** The largest frame. A page grows within it until the page is divided. */
+const FRAME_BYTES = 4_096;
+/** The sizes of frames are the multiples of this. */
+const FRAME_STEP = 256;
+/** `set` copies arrays up to this length, so they may be brief. It keeps a longer one. */
+export const COPIED_BYTES_MAX = 8_192;
+/** The slabs take up to this many bytes for each byte of a frame in use, because of free frames and free slabs. */
+export const HELD_PER_USED: number = (1 + FREE_SHARE) ** 2;
+/** The estimated overhead of an array. */
+const ARRAY_OVERHEAD = 300;
+/** No further frame is given out while so many wait for their reuse: at most 64 MiB. */
 const RELEASED_MAX = 16_384;
+/** In place of a frame's number: the page's array is left to the garbage collector, and is not counted. */
+const ABANDONED = -1;
 
 /**
- * Holds the bytes of pages in the *frames* of a few large buffers, the *slabs*. V8 would allocate, mark and sweep
- * a buffer for each page, which costs more than filling it. A page that exceeds a frame has a buffer of its own.
+ * Holds the bytes of pages in the *frames* of larger buffers, the *slabs*. V8 would allocate, mark and sweep a buffer
+ * for each page, which costs more than filling it. A page gets the smallest frame that holds it. When it outgrows that
+ * frame, it gets the largest until it is saved. A page that exceeds every frame has an array of its own.
  */
 export class PageMemory {
-  #slab = new ArrayBuffer(0);
-  #slabUsed = 0;
-  #slabsBytes = 0;
-  readonly #free: Uint8Array[] = [];
-  /** Frames without a page, of which the running command may still have brief views. */
-  readonly #released: Uint8Array[] = [];
+  readonly #slabs = new Slabs();
+  readonly #frames = Array.from(
+    { length: FRAME_BYTES / FRAME_STEP },
+    (_, index) => new Frames((index + 1) * FRAME_STEP, this.#slabs),
+  );
+  #releasedCount = 0;
+  #usedBytes = 0;
 
-  /** Gives a page these bytes. They are copied, unless they are the page's own or longer than a draft. */
-  set(page: Page, bytes: Uint8Array): void {
-    page.length = bytes.length;
-    if (page.hasFrame && bytes.buffer === page.buffer && bytes.byteOffset === page.offset) return;
-    this.release(page);
-    const isEmpty = bytes.length === EMPTY_PAGE.length;
-    const frame = isEmpty || bytes.length > FRAME_BYTES ? undefined : this.#takeFrame();
-    frame?.set(bytes);
-    const isKept = bytes.length > DRAFT_BYTES_MAX;
-    attach(page, frame ?? (isEmpty ? EMPTY_PAGE : isKept ? bytes : new Uint8Array(bytes)));
-    page.hasFrame = frame !== undefined;
+  /** The sum of {@link spaceOf} over all pages in memory. */
+  get usedBytes(): number {
+    return this.#usedBytes;
+  }
+
+  /** The size of all slabs, with their free frames. */
+  get slabBytes(): number {
+    return this.#slabs.bytes;
+  }
+
+  /**
+   * Sets a page's length, and keeps as many of its bytes as fit. The caller fills the rest. The page may move, and
+   * may have had no bytes.
+   */
+  resize(page: Framed, length: number): void {
+    if (length <= page.room) page.length = length;
+    else this.#relocate(page, page.bytes && viewOf(page).subarray(0, length), length, roomFor(page, length));
+  }
+
+  /** Gives a page these bytes. They are copied, unless they are the page's own or longer than `COPIED_BYTES_MAX`. */
+  set(page: Framed, bytes: Uint8Array): void {
+    const { length } = bytes;
+    if (page.room > 0 && bytes.buffer === page.bytes?.buffer && bytes.byteOffset === page.offset)
+      page.length = length;
+    else if (length <= COPIED_BYTES_MAX) this.#relocate(page, bytes, length, roomFor(page, length));
+    else {
+      this.release(page);
+      page.length = length;
+      attach(page, bytes);
+      this.#usedBytes += spaceOf(page);
+    }
   }
 
   /** As {@link set}, for bytes that another page or the store owns. */
-  setCopy(page: Page, bytes: Uint8Array): void {
-    this.set(page, bytes.length > DRAFT_BYTES_MAX ? new Uint8Array(bytes) : bytes);
+  setCopy(page: Framed, bytes: Uint8Array): void {
+    this.set(page, bytes.length > COPIED_BYTES_MAX ? new Uint8Array(bytes) : bytes);
+  }
+
+  /** Moves a page that changes no more into the least space that holds it. An abandoned page is counted again. */
+  fit(page: Framed): void {
+    const room = leastRoom(page.length);
+    if (room !== page.room) this.#relocate(page, viewOf(page), page.length, room);
+    else if (page.frame === ABANDONED) {
+      page.frame = 0;
+      this.#usedBytes += spaceOf(page);
+    }
   }
 
   /** Passes the bytes of one page on to a page that has none. */
-  move(from: Page, to: Page): void {
-    to.buffer = from.buffer;
+  move(from: Framed, to: Framed): void {
+    to.bytes = from.bytes;
     to.offset = from.offset;
-    to.hasFrame = from.hasFrame;
-    from.buffer = null;
-    from.hasFrame = false;
+    to.length = from.length;
+    to.room = from.room;
+    to.frame = from.frame;
+    if (to.room > 0) this.#framesOf(to.room).replace(to);
+    from.bytes = null;
+    from.room = 0;
   }
 
   /** Takes a page's bytes away. Views of them stay valid until {@link reuse}. */
-  release(page: Page): void {
-    if (page.hasFrame)
-      this.#released.push(new Uint8Array(page.buffer as ArrayBuffer, page.offset, FRAME_BYTES));
-    page.buffer = null;
-    page.hasFrame = false;
+  release(page: Framed): void {
+    this.#usedBytes -= spaceOf(page);
+    if (page.room > 0) {
+      this.#framesOf(page.room).release(page);
+      this.#releasedCount += 1;
+    }
+    page.bytes = null;
+    page.room = 0;
   }
 
   /** Leaves a page to the garbage collector, because nothing tells when its last reader has ended. */
-  abandon(page: Page): void {
-    if (!page.hasFrame) return;
-    const bytes = new Uint8Array(viewOf(page));
+  abandon(page: Framed): void {
+    if (page.bytes === null) return;
+    const bytes = page.room > 0 ? viewOf(page).slice() : page.bytes;
     this.release(page);
     attach(page, bytes);
+    page.frame = ABANDONED;
   }
 
-  /** Lets other pages have the released frames. To be called between commands, when no brief view is left. */
+  /**
+   * Lets other pages have the released frames, and gives up slabs that are not needed, for which any page may move.
+   * To be called between commands, when no brief view is left.
+   */
   reuse(): void {
-    while (this.#released.length > 0) this.#free.push(this.#released.pop() as Uint8Array);
+    this.#releasedCount = 0;
+    for (const frames of this.#frames) frames.reuse();
   }
 
-  #takeFrame(): Uint8Array | undefined {
-    if (this.#free.length > 0 || this.#released.length >= RELEASED_MAX) return this.#free.pop();
-    if (this.#slabUsed === this.#slab.byteLength) {
-      this.#slab = new ArrayBuffer(Math.min(SLAB_BYTES.max, Math.max(SLAB_BYTES.min, this.#slabsBytes)));
-      this.#slabUsed = 0;
-      this.#slabsBytes += this.#slab.byteLength;
-    }
-    this.#slabUsed += FRAME_BYTES;
-    return new Uint8Array(this.#slab, this.#slabUsed - FRAME_BYTES, FRAME_BYTES);
+  /** Gives a page new space that begins with `content`: a frame of this room, or for 0 an array. */
+  #relocate(page: Framed, content: Uint8Array | null, length: number, room: number): void {
+    this.release(page);
+    page.length = length;
+    if (room === 0 || this.#releasedCount > RELEASED_MAX) attach(page, new Uint8Array(length));
+    else this.#framesOf(room).add(page);
+    if (content !== null) (page.bytes as Uint8Array).set(content, page.offset);
+    this.#usedBytes += spaceOf(page);
+  }
+
+  #framesOf(room: number): Frames {
+    return this.#frames[room / FRAME_STEP - 1] as Frames;
   }
 }
 
 /** A brief view of a page that is in memory. */
-export function viewOf({ buffer, offset, length }: Page): Uint8Array {
-  return new Uint8Array(buffer as ArrayBuffer, offset, length);
+export function viewOf({ bytes, offset, length }: Framed): Uint8Array {
+  const { buffer, byteOffset } = bytes as Uint8Array;
+  return new Uint8Array(buffer, byteOffset + offset, length);
 }
 
-function attach(page: Page, { buffer, byteOffset }: Uint8Array): void {
-  page.buffer = buffer;
-  page.offset = byteOffset;
+/** The memory that a page's bytes take. */
+export function spaceOf({ bytes, room, frame }: Framed): number {
+  if (room > 0) return room;
+  return bytes === null || frame === ABANDONED ? 0 : ARRAY_OVERHEAD + bytes.length;
+}
+
+/** The size of the smallest frame for this length, or 0 if there is none. */
+function leastRoom(length: number): number {
+  return length > FRAME_BYTES ? 0 : Math.ceil(length / FRAME_STEP) * FRAME_STEP;
+}
+
+/** The room for a page's next length. A page that has outgrown its frame is likely to grow again. */
+function roomFor(page: Framed, length: number): number {
+  return page.room > 0 && length > page.room && length <= FRAME_BYTES ? FRAME_BYTES : leastRoom(length);
+}
+
+function attach(page: Framed, bytes: Uint8Array): void {
+  page.bytes = bytes;
+  page.offset = 0;
+  page.frame = 0;
 }

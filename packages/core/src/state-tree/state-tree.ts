@@ -22,7 +22,7 @@ import {
   place,
   spanOf,
 } from "./node.ts";
-import { FRAME_BYTES, viewOf } from "./page-memory.ts";
+import { viewOf } from "./page-memory.ts";
 import { prefetchKeys } from "./read-ahead.ts";
 import { type Replaced, TreeChanges } from "./tree-changes.ts";
 
@@ -98,7 +98,7 @@ export class StateTree implements Entries {
     if (at < 0) return undefined;
     const value = pageBytes.valueAt(bytes, at);
     // Only the bytes in a frame move.
-    return isBrief || !page.hasFrame ? value : value.slice();
+    return isBrief || page.room === 0 ? value : value.slice();
   }
 
   readAhead(keys: () => readonly Uint8Array[]): void {
@@ -136,10 +136,9 @@ export class StateTree implements Entries {
       this.#replace(pathOf(key, digest), page, part, added);
       return false;
     }
-    const target = isOwn || !page.hasFrame ? spot : this.#makeWritable(key, digest, spot);
+    const target = isOwn || page.room === 0 ? spot : this.#makeWritable(key, digest, spot);
     const before = target === spot ? bytes : viewOf(target.page);
-    const room = target.page.hasFrame ? FRAME_BYTES : 0;
-    const next = pageBytes.changed(before, found, value && { key, value }, room);
+    const next = pageBytes.changed(before, found, value && { key, value }, target.page.room);
     this.#store(key, digest, target, { depth: page.depth, bytes: next, former });
     return found >= 0;
   }

@@ -2,7 +2,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import type { Hash } from "../../wire/value.ts";
 import type { HotNodes } from "../hot-nodes.ts";
-import { Branch, type ChildSummary, cellOf, decodeBranch, encodeBranch, type Node, spanOf } from "../node.ts";
+import { Branch, type ChildSummary, cellOf, decodeBranch, type Node, spanOf } from "../node.ts";
 import { ORDERED_CELL } from "./ordered/branch-bytes.ts";
 import { childFor } from "./ordered/key-search.ts";
 import { checkPage, findEntry, valueAt } from "./page-bytes.ts";
@@ -23,10 +23,10 @@ export function proofOf(nodes: HotNodes, root: Branch, key: Uint8Array): EntryPr
   let node: Node = root;
   while (node instanceof Branch) {
     const cells = nodes.cellsOf(node);
-    branches.push(encodeBranch(cells, node.depth));
+    branches.push(nodes.peekVerified(node));
     node = cells[cellOf(path, node.depth)] as Node;
   }
-  return { branches, page: nodes.peek(node) };
+  return { branches, page: nodes.peekVerified(node) };
 }
 
 /**
@@ -61,10 +61,10 @@ export function orderedProofOf(nodes: HotNodes, root: Branch, key: Uint8Array): 
   let node = nodes.cellsOf(root)[ORDERED_CELL] as Node;
   while (node instanceof Branch) {
     const cells = nodes.cellsOf(node);
-    path.push(encodeBranch(cells, node.depth));
+    path.push(nodes.peekVerified(node));
     node = cells[childFor(cells, key)] as Node;
   }
-  return path.length === 0 ? path : [...path, nodes.peek(node)];
+  return path.length === 0 ? path : [...path, nodes.peekVerified(node)];
 }
 
 /** As {@link verifyProof}, for the ordered tree. `top` is the verified encoding of the state tree's root. */

@@ -1,7 +1,8 @@
 // Room for the pages that one write builds, before they are copied into the `PageMemory`.
+import { COPIED_BYTES_MAX } from "../page-memory.ts";
 
 /** Longer pages get arrays of their own. A full page with one more entry is shorter. */
-export const DRAFT_BYTES_MAX = 8_192;
+export const DRAFT_BYTES_MAX: number = COPIED_BYTES_MAX;
 
 const WORKSPACE = new ArrayBuffer(8 * DRAFT_BYTES_MAX);
 let used = 0;

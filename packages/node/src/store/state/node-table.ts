@@ -45,6 +45,7 @@ export interface NodeTableOptions {
  * (`NodePlaces`) to the database. Checkpoints wait for nodes to become durable; log records do not.
  */
 export class NodeTable implements NodeStore {
+  readonly hasChecksums: boolean = true;
   waitingBytesMax: number = WAITING_BYTES_MAX;
   readonly #options: NodeTableOptions;
   readonly #places: NodePlaces;

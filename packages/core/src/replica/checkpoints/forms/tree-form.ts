@@ -31,12 +31,6 @@ export const TREE_LEAVES = 2;
 /** The first four bytes of page 1. A flat state's page 1 begins with its page count, which is never 0. */
 const TREE_MARK = 0;
 /**
- * Changed pages are written to the disk ahead of the next checkpoint once they exceed this size, 64 MiB, and a
- * share of the cache's free room. A page that changes again afterwards is written twice.
- */
-const CHANGED_BYTES_MAX = 67_108_864;
-const FREE_ROOM_SHARE = 1 / 3;
-/**
  * Sealing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun
  * the slices, unsealed pages pile up in memory, and the next checkpoint has to seal them all at once.
  */
@@ -108,12 +102,12 @@ export class TreeForm {
   }
 
   /**
-   * Writes about `bytes` bytes of changes to the disk, once the changes take too much memory.
+   * Writes about `bytes` bytes of changes to the disk, once the changes take too much memory. A page that
+   * changes again afterwards is written twice.
    */
   writeEarly(bytes: number): void {
     const slice = this.#paced(bytes);
-    const changedBytesMax = CHANGED_BYTES_MAX + FREE_ROOM_SHARE * this.#nodes.freeBytes;
-    if (this.#earlyWrite === null && this.#tree.changedBytes > changedBytesMax)
+    if (this.#earlyWrite === null && this.#tree.changedBytes > this.#nodes.changedBytesMax)
       this.#earlyWrite = new Sealing(this.#captureRoot(), this.#nodes);
     if (this.#earlyWrite?.advance(slice) === true) this.#earlyWrite = null;
   }

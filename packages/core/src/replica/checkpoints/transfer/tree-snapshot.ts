@@ -76,7 +76,7 @@ export class TreeSnapshot {
     this.#nodes.prefetch(nodes);
     for (const node of nodes) {
       if (bytes > NODES_BYTES_MAX) return false;
-      const piece = this.#nodes.peek(node);
+      const piece = this.#nodes.peekVerified(node);
       pieces.push(piece);
       bytes += piece.length;
     }

@@ -2,7 +2,7 @@ import { invariant } from "../../../kernel/invariant.ts";
 import type { OrderedEntries, OrderedRange, WriteWatcher } from "../../entries.ts";
 import type { HotNodes } from "../../hot-nodes.ts";
 import { Branch, CELLS, type Node, PAGE_BYTES_LIMIT, Page } from "../../node.ts";
-import { FRAME_BYTES, viewOf } from "../../page-memory.ts";
+import { viewOf } from "../../page-memory.ts";
 import { prefetchKeys } from "../../read-ahead.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "../../totals.ts";
 import type { TreeChanges } from "../../tree-changes.ts";
@@ -134,7 +134,7 @@ export class OrderedTree implements OrderedEntries {
     if (found >= 0 && endOf(before, found) - startOfValue(before, found) === value?.length)
       return before.set(value, startOfValue(before, found));
     const entry = value === undefined ? null : { key: search.key, value };
-    const bytes = changed(before, found, entry, page.hasFrame ? FRAME_BYTES : 0);
+    const bytes = changed(before, found, entry, page.room);
     const growth = bytes.length - page.length;
     this.bytes += growth;
     if (fits(bytes)) {
