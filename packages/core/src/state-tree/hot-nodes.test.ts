@@ -54,7 +54,7 @@ test("pages that are divided, joined, discarded or never saved give their frames
   const { nodes, tree, first } = largeTree();
   const sizes = Array.from({ length: 6 }, (_, round) => {
     for (const [index, key] of [...KEYS, ...KEYS].entries()) {
-      const value = new Uint8Array(round + (index < KEYS.length ? 100 : 2_500));
+      const value = new Uint8Array(index < KEYS.length ? 100 : 2_500).fill(round);
       tree.put(key, value);
       tree.ordered.put(key, value);
       if (index % 150 === 0) tree.capture();
@@ -63,7 +63,7 @@ test("pages that are divided, joined, discarded or never saved give their frames
     return nodes.memory.usedBytes;
   });
 
-  expect(Math.max(...sizes)).toBeLessThan(200_000);
+  expect(sizes.at(-1)).toBe(sizes[2]);
 });
 
 test("a sealing gives the same digest when the store hashes pages later, or never", () => {
