@@ -31,6 +31,10 @@ const FIRST_LEVEL = {
   eventOrigin: 10,
   /** A command may ask that its idempotency key stay for a day where there is room. Level 9 finds it malformed. */
   spareKeys: 10,
+  /** The results of a bundle are hashed as one if its session asks for that. Level 9 has a leaf for each result. */
+  joinedResults: 10,
+  /** New events are stored in segments. Level 9 stores them in groups of 32. */
+  eventSegments: 10,
   /** A version comes into force only if it passes `flawOfNewVersion`. This follows the level of the version. */
   checkedVersions: 10,
   /**

@@ -29,6 +29,11 @@ export class Writer {
     return this.#length === this.#bytes.length ? this.#bytes : this.#bytes.subarray(0, this.#length);
   }
 
+  /** A view of bytes that have been written. Further writing leaves it as it is. */
+  view(start: number, end: number): Uint8Array {
+    return this.#bytes.subarray(start, end);
+  }
+
   /** Ensures capacity for `count` more bytes, with at most one allocation. */
   reserve(count: number): this {
     if (this.#length + count > this.#bytes.length) this.#grow(count);

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { describe, expect, test } from "vitest";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { EventLog } from "./event-log.ts";
 
@@ -12,8 +12,8 @@ function emptyLog() {
     put: (key: Uint8Array, value: Uint8Array) => stored.set(textOf(key), new Uint8Array(value)),
     delete: (key: Uint8Array) => stored.delete(textOf(key)),
   } as unknown as Entries;
-  const open = (eventsAfter?: number): EventLog => {
-    const log = new EventLog({ eventsKept: 5_120, retention: { eventsAfter } });
+  const open = (featureLevel: number, eventsAfter?: number): EventLog => {
+    const log = new EventLog({ featureLevel, eventsKept: 5_120, retention: { eventsAfter } });
     log.open(entries);
     return log;
   };
@@ -26,38 +26,44 @@ function emit(log: EventLog, text: string, times: number, writer = "a"): void {
   log.flush();
 }
 
-test("an erasure takes bounded steps across restarts, and keeps the later events of the same group", () => {
-  const { open, count } = emptyLog();
-  emit(open(), "secret", 5_000);
-  emit(open(), "later", 2);
-  let steps = 0;
-  for (let log = open(5_000); log.needsTrim(AMPLE); log = open(5_000)) {
+describe.each([
+  { before: 9, level: 9 },
+  { before: 9, level: 10 },
+  { before: 10, level: 10 },
+])("at level $level, with events of level $before", ({ before, level }) => {
+  test("an erasure takes bounded steps across restarts, and keeps the later events of the same group", () => {
+    const { open, count } = emptyLog();
+    emit(open(before), "secret", 5_000);
+    emit(open(before), "later", 2);
+    let steps = 0;
+    for (let log = open(level, 5_000); log.needsTrim(AMPLE); log = open(level, 5_000)) {
+      log.trim(AMPLE);
+      emit(log, "later", 1);
+      steps += 1;
+    }
+    expect([steps, count("secret"), count("later"), open(level).expired]).toEqual([3, 0, 5, 5_000]);
+    expect(textOf(open(level).read(5_001))).toContain("later");
+  });
+
+  test("an erasure reaches the events that only a writer's share still keeps", () => {
+    const { open, count } = emptyLog();
+    emit(open(before), "secret", 3);
+    emit(open(before), "later", 2);
+    emit(open(before), "other", 9_000, "b");
+    expect(count("secret")).toBe(3);
+    const log = open(level, 3);
     log.trim(AMPLE);
-    emit(log, "later", 1);
-    steps += 1;
-  }
-  expect([steps, count("secret"), count("later"), open().expired]).toEqual([3, 0, 5, 5_000]);
-  expect(textOf(open().read(5_001))).toContain("later");
-});
+    log.flush();
+    expect(count("secret")).toBe(0);
+    expect([...(open(level, 3).shares?.after(0) ?? [])].map(({ number }) => number)).toEqual([4, 5]);
+  });
 
-test("an erasure reaches the events that only a writer's share still keeps", () => {
-  const { open, count } = emptyLog();
-  emit(open(), "secret", 3);
-  emit(open(), "later", 2);
-  emit(open(), "other", 6_000, "b");
-  expect(count("secret")).toBe(3);
-  const log = open(3);
-  log.trim(AMPLE);
-  log.flush();
-  expect(count("secret")).toBe(0);
-  expect([...(open(3).shares?.after(0) ?? [])].map(({ number }) => number)).toEqual([4, 5]);
-});
-
-test("a number beyond the log's end erases no future event", () => {
-  const { open, count } = emptyLog();
-  const log = open(100);
-  log.trim(AMPLE);
-  emit(log, "later", 2);
-  open(100).trim(AMPLE);
-  expect(count("later")).toBe(2);
+  test("a number beyond the log's end erases no future event", () => {
+    const { open, count } = emptyLog();
+    const log = open(level, 100);
+    log.trim(AMPLE);
+    emit(log, "later", 2);
+    open(level, 100).trim(AMPLE);
+    expect(count("later")).toBe(2);
+  });
 });

@@ -27,7 +27,7 @@ const prefix = (text: string): EventFilter => ({ key: encodeUtf8(text), isPrefix
 
 function open(retention: Partial<Parameters> = {}, service: Pick<Service, "mayReadEvents"> = {}) {
   const tree = new StateTree(new HotNodes(hash, new MemoryNodes()));
-  const log = new EventLog(retention);
+  const log = new EventLog({ featureLevel: 10, ...retention });
   log.open(tree);
   const source = new EventSource(
     log,
@@ -67,7 +67,7 @@ test("an event larger than an entry comes back whole, and all its entries go whe
   expect(Buffer.compare(event?.data ?? bytes(0, 0), data)).toBe(0);
   emit(2);
   log.flush();
-  expect([...tree.entries()]).toHaveLength(2);
+  expect([...tree.entries()].reduce((sum, { value }) => sum + value.length, 0)).toBeLessThan(200);
 });
 
 test("the newest events are kept, an eighth more are stored, and only a true expiry is answered", () => {
@@ -87,35 +87,40 @@ test("the retention by bytes counts the encoded events, and continues after the 
   emit(20, "", bytes(87, 0));
   log.trim(800);
   log.flush();
-  const again = new EventLog({ eventBytesKept: 800 });
+  const again = new EventLog({ featureLevel: 10, eventBytesKept: 800 });
   again.open(tree);
   again.append({ type: "t", key: bytes(0, 0), data: bytes(87, 0) });
   again.trim(800);
   expect([again.count, again.expired, again.deleted]).toEqual([21, 13, 12]);
 });
 
-test("short events share entries, and stored single events are read and deleted, also across a restore", () => {
-  const { tree, log, emit } = open({ eventsKept: 24 });
-  putSample(tree, new URL("single-events.json", import.meta.url));
-  log.open(tree);
-  const expected = [1, 2, 3].map((number) => hash(Uint8Array.of(number)));
-  for (let i = 0; i < 90; i += 1) {
-    if (i === 10) log.renumberAfter(1_003);
-    const data = bytes(i % 7 === 3 && i < 50 ? 70_000 : i, i);
-    emit(1, "key", data);
-    expected.push(hash(data));
-    const stored = Array.from({ length: log.count - log.deleted }, (_, at) => log.read(log.deleted + 1 + at));
-    expect(stored.map((each) => hash(decodeEvent(each).data))).toEqual(expected.slice(-27));
-  }
-  log.flush();
-  // One group, and the marks.
-  expect([...tree.entries()]).toHaveLength(2);
-});
+test.each([9, 10])(
+  "at level %i, stored single events are read and deleted, also across a restore",
+  (featureLevel) => {
+    const { tree, log, emit } = open({ featureLevel, eventsKept: 24 });
+    putSample(tree, new URL("level-9/single-events.json", import.meta.url));
+    log.open(tree);
+    const expected = [1, 2, 3].map((number) => hash(Uint8Array.of(number)));
+    for (let i = 0; i < 90; i += 1) {
+      if (i === 10) log.renumberAfter(1_003);
+      const data = bytes(i % 7 === 3 && i < 50 ? 70_000 : i, i);
+      emit(1, "key", data);
+      expected.push(hash(data));
+      const stored = Array.from({ length: log.count - log.deleted }, (_, at) =>
+        log.read(log.deleted + 1 + at),
+      );
+      expect(stored.map((each) => hash(decodeEvent(each).data))).toEqual(expected.slice(-27));
+    }
+    log.flush();
+    // The marks, and one group or two streams of one segment.
+    expect([...tree.entries()]).toHaveLength(featureLevel === 9 ? 2 : 5);
+  },
+);
 
-test.each([1, 3, 40])(
-  "with %i events kept, the entries do not depend on earlier flushes and restarts",
-  (eventsKept) => {
-    const logs = [1, 5, 35].map((period) => ({ period, ...open({ eventsKept }) }));
+test.each([9, 10].flatMap((level) => [1, 40].map((eventsKept) => [level, eventsKept] as const)))(
+  "at level %i with %i events kept, the entries do not depend on earlier flushes and restarts",
+  (featureLevel, eventsKept) => {
+    const logs = [1, 5, 35].map((period) => ({ period, ...open({ featureLevel, eventsKept }) }));
     for (let i = 1; i <= 140; i += 1) {
       for (const { period, log, tree, emit } of logs) {
         emit(1, "key", bytes(i % 11 === 3 ? 2_000 : i, i));

@@ -1,5 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
+import { type Rules, rulesOf } from "../../../kernel/rules.ts";
 import { DEFAULT_RETENTION, type Parameters } from "../../../parameters.ts";
 import { labelOfReader } from "../../../service/interface/event-readers.ts";
 import type { ServiceEvent } from "../../../service/interface/invocation.ts";
@@ -8,17 +9,15 @@ import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { configuredLimits } from "../retention/retention.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
-import { encodeEvent, FILTER_BYTES_MAX } from "./event-questions.ts";
-import { EventRecords } from "./event-records.ts";
+import { FILTER_BYTES_MAX } from "./event-questions.ts";
+import { type EventRecords, type Header, LOG_TAG } from "./event-records.ts";
 import { EVENT_SHARES, EventShares } from "./event-shares.ts";
+import { openRecords } from "./level-9/open-records.ts";
 
 /** Number of the newest events whose keys are also in memory, where many filters can be tried cheaply. */
 export const RECENT_KEYS = 1_024;
-/** An event's record begins with the log's size before and after the event. */
+/** What the quota counts for the header of an event. */
 const HEADER_BYTES = 12;
-const BLANK_HEADER = new Uint8Array(HEADER_BYTES);
-/** The second size also holds the tag of the event's writer, times this number. No event is this large. */
-const TAG_FACTOR = 16_777_216;
 /**
  * The key of the entry that stores the marks `#end`, `#expiredUpTo` and `#deletedUpTo`, and after a restore
  * also `#shift` and `#restoreMark`, which a last byte for `#hasRestricted` may follow. The first event or a
@@ -44,13 +43,6 @@ interface Mark {
   readonly bytes: number;
 }
 
-/** The log's size before and after an event, and the tag of the event's writer; 0 for none. */
-interface Header {
-  readonly start: number;
-  readonly end: number;
-  readonly tag: number;
-}
-
 const LOG_START: Mark = { count: 0, bytes: 0 };
 
 /**
@@ -62,8 +54,10 @@ export class EventLog implements DirectPart {
   /** Is told each new event. Only a replay sets it. */
   onAppend: ((event: ServiceEvent, number: number) => void) | undefined = undefined;
   readonly #configuredLimit: Mark;
+  readonly #rules: Rules;
   /** The log's entries in the state tree; null before {@link open}. */
   #entries: Entries | null = null;
+  /** An event's label is the tag of its writer's share, or 0. */
   #records: EventRecords | null = null;
   #shares: EventShares | null = null;
   #hasUnwrittenMarks = false;
@@ -92,6 +86,7 @@ export class EventLog implements DirectPart {
 
   /** {@link append} limits the number of events, and {@link trim} their size. */
   constructor(parameters: Partial<Parameters>) {
+    this.#rules = rulesOf(parameters);
     this.#lastToErase = parameters.retention?.eventsAfter ?? 0;
     const { eventsKept: count = DEFAULT_RETENTION.eventsKept } = parameters;
     this.#bytesKept = configuredLimits(parameters).events;
@@ -191,7 +186,6 @@ export class EventLog implements DirectPart {
 
   open(entries: Entries): void {
     this.#entries = entries;
-    this.#records = new EventRecords(entries);
     this.#hasUnwrittenMarks = false;
     const marks = entries.get(MARKS_KEY);
     const input = marks === undefined ? null : new Reader(marks);
@@ -201,8 +195,10 @@ export class EventLog implements DirectPart {
     this.#deletedUpTo = read();
     [this.#shift, this.#restoreMark] = input?.remaining ? [input.u48(), input.u48()] : [0, 0];
     this.#hasRestricted = input?.remaining ? input.flag() : false;
+    const next = { number: this.count + 1 - this.#shift, start: this.#end.bytes };
+    this.#records = openRecords(entries, { tag: LOG_TAG, next }, this.deleted + 1 - this.#shift, this.#rules);
     if (this.#configuredLimit.count >= EVENT_SHARES.perRetention)
-      this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted);
+      this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted, this.#rules);
     this.#trimmedAtBytes = this.#end.bytes;
     this.#openedAt = this.count;
     const erased = this.#lastToErase === 0 ? undefined : entries.get(ERASED_KEY);
@@ -228,17 +224,17 @@ export class EventLog implements DirectPart {
   }
 
   /**
-   * An event without a key gets no share, because no filter could tell it from the events of other writers.
+   * The event's key must not change afterwards. An event without a key gets no share, because no filter could
+   * tell it from the events of other writers.
    */
   append(event: ServiceEvent, writer?: Digest): void {
-    const record = encodeEvent(event, BLANK_HEADER);
-    const bytes = record.length - HEADER_BYTES;
-    const before = this.#end;
-    this.#end = { count: before.count + 1, bytes: before.bytes + bytes };
-    const tag = writer !== undefined && event.key.length > 0 ? this.#shares?.count(writer, bytes) : 0;
-    new Writer(record).u48(before.bytes).u48(this.#end.bytes + (tag ?? 0) * TAG_FACTOR);
-    this.#stored.add(this.count - this.#shift, record);
-    this.#recentKeys[this.count % RECENT_KEYS] = event.key.slice(0, FILTER_BYTES_MAX + 1);
+    const { key } = event;
+    const share = writer !== undefined && key.length > 0 ? this.#shares?.shareOf(writer) : undefined;
+    const bytes = this.#stored.add(event, share?.tag ?? 0);
+    share?.count(bytes);
+    this.#end = { count: this.#end.count + 1, bytes: this.#end.bytes + bytes };
+    this.#recentKeys[this.count % RECENT_KEYS] =
+      key.length > FILTER_BYTES_MAX ? key.slice(0, FILTER_BYTES_MAX + 1) : key;
     this.#recentReaders[this.#end.count % RECENT_KEYS] =
       event.readers && new Set(event.readers.map(labelOfReader));
     this.onAppend?.(event, this.count);
@@ -250,7 +246,7 @@ export class EventLog implements DirectPart {
     this.#hasUnwrittenMarks = true;
   }
 
-  /** Writes the marks and the newest group of events, which the log keeps in memory between checkpoints. */
+  /** Writes the marks and the newest events, which the log keeps in memory between checkpoints. */
   flush(): void {
     if (!this.#hasUnwrittenMarks) return;
     this.#stored.flush();
@@ -277,9 +273,7 @@ export class EventLog implements DirectPart {
 
   /** A stored event, encoded. The bytes are valid until the log changes. */
   read(number: number): Uint8Array {
-    const first = this.#stored.start(number - this.#shift);
-    const { start, end } = headerOf(first);
-    return this.#stored.whole(number - this.#shift, first, HEADER_BYTES + end - start).subarray(HEADER_BYTES);
+    return this.#stored.read(number - this.#shift);
   }
 
   get #stored(): EventRecords {
@@ -306,10 +300,11 @@ export class EventLog implements DirectPart {
   /** Returns the event's size. */
   #deleteOldest(): number {
     const number = this.#deletedUpTo.count + 1;
-    const { start, end, tag } = this.#header(number);
+    const header = this.#header(number);
+    const { start, end, label: tag } = header;
     if (tag === 0) this.#shares?.expireAll(number);
-    else this.#shares?.take(tag, { number, encoded: this.read(number) });
-    this.#stored.deleteOldest(number - this.#shift, HEADER_BYTES + end - start);
+    else this.#shares?.take(tag, { number, encoded: this.#stored.read(number - this.#shift, header) });
+    this.#stored.deleteOldest(number - this.#shift, header);
     this.#deletedUpTo = { count: number, bytes: end };
     return end - start;
   }
@@ -345,7 +340,7 @@ export class EventLog implements DirectPart {
   }
 
   #header(number: number): Header {
-    return headerOf(this.#stored.start(number - this.#shift));
+    return this.#stored.header(number - this.#shift);
   }
 }
 
@@ -357,11 +352,4 @@ function repeat(appendedBytes: number, step: () => number): void {
     if (credit > 0) credit -= bytes;
     else work += Math.max(bytes, TRIM_WORK.eventBytesMin);
   }
-}
-
-function headerOf(record: Uint8Array): Header {
-  const input = new Reader(record);
-  const start = input.u48();
-  const rest = input.u48() - start;
-  return { start, end: start + (rest % TAG_FACTOR), tag: Math.floor(rest / TAG_FACTOR) };
 }

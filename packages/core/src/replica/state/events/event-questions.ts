@@ -144,14 +144,19 @@ export function decodeLogFacts(bytes: Uint8Array): LogFacts {
   return decodeAll(bytes, (input) => ({ service: decodeUtf8(readBytes(input)), isPublic: input.flag() }));
 }
 
-/** Encodes an event as the log stores it, after `head`. The readers come last, and are no part of a page. */
-export function encodeEvent({ type, key, data, readers }: ServiceEvent, head?: Uint8Array): Uint8Array {
-  const name = encodeUtf8(type);
-  const out = Writer.pooled((head?.length ?? 0) + 12 + name.length + key.length + data.length);
-  if (head !== undefined) out.raw(head);
-  out.bytes(key).bytes(name).bytes(data);
+/** Encodes an event as the log stores it. The readers come last, and are no part of a page. */
+export function encodeEvent(event: ServiceEvent): Uint8Array {
+  const { type, key, data } = event;
+  return writeEvent(event, Writer.pooled(12 + type.length + key.length + data.length)).finish();
+}
+
+/** Writes what {@link encodeEvent} returns, or an event that is encoded already. */
+export function writeEvent(event: ServiceEvent | Uint8Array, out: Writer): Writer {
+  if (event instanceof Uint8Array) return out.raw(event);
+  const { type, key, data, readers } = event;
+  out.bytes(key).bytes(encodeUtf8(type)).bytes(data);
   if (readers !== undefined) for (const text of readers.flatMap(textsOfReader)) out.bytes(encodeUtf8(text));
-  return out.finish();
+  return out;
 }
 
 /** Decodes an event of the log, with its readers. The key and the data are views of `encoded`. */

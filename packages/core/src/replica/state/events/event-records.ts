@@ -1,126 +1,107 @@
-import { present } from "../../../kernel/invariant.ts";
-import type { Entries } from "../../../state-tree/state-tree.ts";
-import { NOTHING } from "../../../wire/peers/messages.ts";
-import { Writer } from "../../../wire/writer.ts";
+import type { ServiceEvent } from "../../../service/interface/invocation.ts";
+import { Reader } from "../../../wire/reader.ts";
+import { writeEvent } from "./event-questions.ts";
+import { type SegmentEntries, Segments } from "./segments.ts";
 
-/** A record is split into entries of at most this size. */
-const PIECE_BYTES = 65_536;
-/** The short records among this many consecutive ones share an entry. */
-const GROUP_RECORDS = 32;
-const GROUPED_BYTES_MAX = 1_024;
-/** In a group, a record follows its place (8 bits) and its length (16 bits). */
-const HEAD_BYTES = 3;
-/** The last byte of a group's key. No record has this many pieces. */
-const GROUP = 0xff;
+/** Where an event's bytes begin and end among those of all events, and the label with which it was added. */
+export interface Header {
+  readonly start: number;
+  readonly end: number;
+  readonly label: number;
+}
+
+/** Events with consecutive numbers, in the state's tree: those of the log, or those of one writer's share. */
+export interface EventRecords {
+  /** Stores an event, which may be encoded, under the next number. Returns its encoded size. */
+  add(event: ServiceEvent | Uint8Array, label: number): number;
+  header(number: number): Header;
+  /** The encoded event. The bytes are valid until the records change. */
+  read(number: number, header?: Header): Uint8Array;
+  deleteOldest(number: number, header: Header): void;
+  /** Removes the deleted events that still share an entry with the event `first`, the oldest that is stored. */
+  eraseBefore(first: number): void;
+  /** Writes what is kept in memory between checkpoints. */
+  flush(): void;
+}
+
+/** Whose records are opened, and the number and the `start` of the next event. */
+export interface RecordsOptions {
+  /** The tag of a share, or `LOG_TAG`. */
+  readonly tag: number;
+  readonly next: { readonly number: number; readonly start: number };
+}
+
+export const LOG_TAG = 0;
+
+/** An event's start (48 bits), size (32) and label (48). */
+const HEADER_BYTES = 16;
+/**
+ * Each checkpoint writes the open segments again, so only the log's events have large ones. The sizes leave room
+ * for what the tree and the disk add, within 4 and 64 KiB.
+ */
+const SEGMENT_BYTES = { small: 3_840, large: 65_280 } as const;
+/** The first byte of all keys, which have 3 or 9 bytes. No other key of the events' part has such a length. */
+const SEGMENTS = 0xff;
+const Stream = { Headers: 0, Events: 1 } as const;
 
 /**
- * The numbered records of the event log, as entries of the state tree. The tree places entries by their
- * digests, so every new entry changes a page of its own, which must be read, hashed and written. Short
- * records therefore share entries, and a group is written when the next group begins or at `flush`.
+ * Stores the encoded events one after the other in one stream of segments, and their headers in a second. Headers
+ * have one size, so an event is found by its number, and sizes are known without reading events.
  */
-export class EventRecords {
-  readonly #entries: Omit<Entries, "entries">;
-  /** The newest short records, which are not yet in the entries. All belong to one group. */
-  #buffered: { readonly number: number; readonly record: Uint8Array }[] = [];
+export class SegmentedRecords implements EventRecords {
+  readonly #headers: Segments;
+  readonly #events: Segments;
 
-  constructor(entries: Omit<Entries, "entries">) {
-    this.#entries = entries;
+  constructor(entries: SegmentEntries, { tag, next }: RecordsOptions) {
+    this.#headers = new Segments(entries, {
+      name: Uint8Array.of(SEGMENTS, tag, Stream.Headers),
+      segmentBytes: SEGMENT_BYTES.small,
+      origin: next.number * HEADER_BYTES,
+    });
+    this.#events = new Segments(entries, {
+      name: Uint8Array.of(SEGMENTS, tag, Stream.Events),
+      segmentBytes: tag === LOG_TAG ? SEGMENT_BYTES.large : SEGMENT_BYTES.small,
+      origin: next.start,
+    });
   }
 
-  /** Stores a record whose number is above all others. The record must not change afterwards. */
-  add(number: number, record: Uint8Array): void {
-    if (record.length <= GROUPED_BYTES_MAX) {
-      if (!this.#isInBufferedGroup(number)) this.flush();
-      this.#buffered.push({ number, record });
-      return;
-    }
-    for (let at = 0; at < record.length; at += PIECE_BYTES) {
-      this.#entries.put(keyOf(number, at / PIECE_BYTES), record.subarray(at, at + PIECE_BYTES));
-    }
+  /** The number of the oldest event, or of the next one if there is none. */
+  get first(): number {
+    return this.#headers.start / HEADER_BYTES;
   }
 
-  /** Writes the buffered records to the entries. */
+  add(event: ServiceEvent | Uint8Array, label: number): number {
+    const start = this.#events.end;
+    writeEvent(event, this.#events.out);
+    const size = this.#events.end - start;
+    this.#events.commit();
+    this.#headers.out.u48(start).u32(size).u48(label);
+    this.#headers.commit();
+    return size;
+  }
+
+  header(number: number): Header {
+    const input = new Reader(this.#headers.read(number * HEADER_BYTES, (number + 1) * HEADER_BYTES));
+    const start = input.u48();
+    return { start, end: start + input.u32(), label: input.u48() };
+  }
+
+  read(number: number, { start, end }: Header = this.header(number)): Uint8Array {
+    return this.#events.read(start, end);
+  }
+
+  deleteOldest(number: number, { end }: Header): void {
+    this.#headers.deleteBefore((number + 1) * HEADER_BYTES);
+    this.#events.deleteBefore(end);
+  }
+
+  eraseBefore(): void {
+    this.#headers.erase();
+    this.#events.erase();
+  }
+
   flush(): void {
-    const [first] = this.#buffered;
-    if (first === undefined) return;
-    const key = keyOfGroup(first.number);
-    const group = this.#entries.get(key) ?? NOTHING;
-    const bytes = this.#buffered.reduce((sum, { record }) => sum + HEAD_BYTES + record.length, group.length);
-    const out = Writer.pooled(bytes).raw(group);
-    for (const { number, record } of this.#buffered) {
-      out.u8(number % GROUP_RECORDS);
-      out.u16(record.length).raw(record);
-    }
-    this.#entries.put(key, out.finish());
-    this.#buffered = [];
+    this.#headers.flush();
+    this.#events.flush();
   }
-
-  /** The first piece of a stored record. The bytes are valid until the entries change. */
-  start(number: number): Uint8Array {
-    const buffered = this.#buffered.find((each) => each.number === number);
-    return buffered?.record ?? this.#findInGroup(number)?.record ?? this.#piece(number, 0);
-  }
-
-  /** A stored record of this length, whose first piece is `start`. */
-  whole(number: number, start: Uint8Array, length: number): Uint8Array {
-    if (start.length === length) return start;
-    const out = new Writer(length).raw(start);
-    for (let piece = 1; out.length < length; piece += 1) out.raw(this.#piece(number, piece));
-    return out.finish();
-  }
-
-  /** Deletes the oldest record, which has this length. A group is deleted with its last record. */
-  deleteOldest(number: number, length: number): void {
-    if (this.#isInBufferedGroup(number)) this.flush();
-    const grouped = this.#findInGroup(number);
-    if (grouped?.isLast === true) this.#entries.delete(keyOfGroup(number));
-    if (grouped !== null) return;
-    for (let at = 0; at < length; at += PIECE_BYTES) this.#entries.delete(keyOf(number, at / PIECE_BYTES));
-  }
-
-  /** Removes the deleted records that still share a group with the record `first`, the oldest that is stored. */
-  eraseBefore(first: number): void {
-    this.flush();
-    const group = this.#entries.get(keyOfGroup(first)) ?? NOTHING;
-    let at = 0;
-    while (at < group.length && (group[at] as number) < first % GROUP_RECORDS) at = endOfRecord(group, at);
-    if (at > 0) this.#entries.put(keyOfGroup(first), new Uint8Array(group.subarray(at)));
-  }
-
-  #isInBufferedGroup(number: number): boolean {
-    const [first] = this.#buffered;
-    return first !== undefined && groupOf(first.number) === groupOf(number);
-  }
-
-  /** Null for a long record, and for a single record from before feature level 4. */
-  #findInGroup(number: number): { readonly record: Uint8Array; readonly isLast: boolean } | null {
-    const group = this.#entries.get(keyOfGroup(number)) ?? NOTHING;
-    for (let at = 0; at < group.length;) {
-      const end = endOfRecord(group, at);
-      if (group[at] === number % GROUP_RECORDS)
-        return { record: group.subarray(at + HEAD_BYTES, end), isLast: end === group.length };
-      at = end;
-    }
-    return null;
-  }
-
-  #piece(number: number, piece: number): Uint8Array {
-    return present(this.#entries.get(keyOf(number, piece)), "an event that the log stores");
-  }
-}
-
-function endOfRecord(group: Uint8Array, at: number): number {
-  return at + HEAD_BYTES + ((group[at + 1] as number) | ((group[at + 2] as number) << 8));
-}
-
-function keyOf(number: number, piece: number): Uint8Array {
-  return new Writer(7).u48(number).u8(piece).finish();
-}
-
-function keyOfGroup(number: number): Uint8Array {
-  return keyOf(groupOf(number), GROUP);
-}
-
-function groupOf(number: number): number {
-  return Math.floor(number / GROUP_RECORDS);
 }

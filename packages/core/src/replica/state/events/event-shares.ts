@@ -1,5 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
+import type { Rules } from "../../../kernel/rules.ts";
 import type { EventFilter } from "../../../service/interface/invocation.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
@@ -28,6 +29,7 @@ const HEAD_KEY = Uint8Array.of(0);
 export class EventShares {
   readonly #entries: Entries;
   readonly #limit: Amount;
+  readonly #rules: Rules;
   /** The share with the tag t is at index t − 1. */
   readonly #shares: WriterShare[] = [];
   readonly #byIdentity = new Map<Digest, WriterShare>();
@@ -37,10 +39,11 @@ export class EventShares {
   #floor: number;
 
   /** `deleted` is the number of the newest event that has left the log. */
-  constructor(entries: Entries, retention: Amount, deleted: number) {
+  constructor(entries: Entries, retention: Amount, deleted: number, rules: Rules) {
     const { writersMax, perRetention } = EVENT_SHARES;
     this.#entries = entries;
     this.#limit = { count: retention.count / perRetention, bytes: retention.bytes / perRetention };
+    this.#rules = rules;
     this.#floor = deleted;
     const head = entries.get(HEAD_KEY);
     if (head === undefined) return;
@@ -48,7 +51,7 @@ export class EventShares {
     this.#assignments = input.u48();
     this.#floor = input.u48();
     for (let tag = 1; tag <= Math.min(this.#assignments, writersMax); tag += 1) {
-      const share = new WriterShare(entries, tag, this.#limit);
+      const share = new WriterShare(entries, tag, this.#limit, rules);
       this.#shares.push(share);
       this.#byIdentity.set(share.identity, share);
     }
@@ -68,13 +71,10 @@ export class EventShares {
     return undefined;
   }
 
-  /** Counts a new event of the log, and returns the tag of its writer. */
-  count(caller: Digest, bytes: number): number {
+  /** The share for a new event of this caller. */
+  shareOf(caller: Digest): WriterShare {
     const identity = accountOf(caller);
-    const { inLog, tag } = this.#byIdentity.get(identity) ?? this.#assign(identity);
-    inLog.count += 1;
-    inLog.bytes += bytes;
-    return tag;
+    return this.#byIdentity.get(identity) ?? this.#assign(identity);
   }
 
   /** Takes a counted event that leaves the log. */
@@ -126,7 +126,7 @@ export class EventShares {
 
   #assign(identity: Digest): WriterShare {
     const index = this.#assignments % EVENT_SHARES.writersMax;
-    const share = this.#shares[index] ?? new WriterShare(this.#entries, index + 1, this.#limit);
+    const share = this.#shares[index] ?? new WriterShare(this.#entries, index + 1, this.#limit, this.#rules);
     this.#assignments += 1;
     this.#shares[index] = share;
     this.#byIdentity.delete(share.identity);

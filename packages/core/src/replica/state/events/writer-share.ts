@@ -1,10 +1,11 @@
-import { joinBytes } from "../../../kernel/bytes.ts";
 import type { Digest } from "../../../kernel/ids.ts";
+import type { Rules } from "../../../kernel/rules.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { keyOfEvent } from "./event-questions.ts";
-import { EventRecords } from "./event-records.ts";
+import type { EventRecords, Header } from "./event-records.ts";
+import { openRecords } from "./level-9/open-records.ts";
 import { LostPrefixes } from "./lost-prefixes.ts";
 
 /** A number of events, and their size. */
@@ -19,9 +20,6 @@ export interface KeptEvent {
   readonly encoded: Uint8Array;
 }
 
-/** A record begins with the event's number and length. */
-const HEADER_BYTES = 10;
-
 /**
  * The newest events of one identity that have left the log, and a summary of the identity's deleted events.
  */
@@ -30,10 +28,11 @@ export class WriterShare {
   readonly tag: number;
   identity: Digest = "";
   /** The events with this tag that are still in the log. */
-  readonly inLog = { count: 0, bytes: 0 };
+  readonly #inLog = { count: 0, bytes: 0 };
   readonly lost: LostPrefixes = new LostPrefixes();
   readonly #entries: Entries;
   readonly #limit: Amount;
+  /** An event's label is its number in the log. */
   readonly #records: EventRecords;
   /** The kept events are the records from `#first` to before `#end`. */
   #first = 0;
@@ -41,27 +40,30 @@ export class WriterShare {
   /** The size of the kept events. */
   bytes = 0;
 
-  /** The keys of a share have 1 or 8 bytes, and those of the log have 0, 2 or 7. */
-  constructor(entries: Entries, tag: number, limit: Amount) {
+  /** The key of the share's own entry is its tag. */
+  constructor(entries: Entries, tag: number, limit: Amount, rules: Rules) {
     this.tag = tag;
     this.#entries = entries;
     this.#limit = limit;
-    const prefix = Uint8Array.of(tag);
-    this.#records = new EventRecords({
-      get: (key) => entries.get(joinBytes(prefix, key)),
-      put: (key, value) => entries.put(joinBytes(prefix, key), value),
-      delete: (key) => entries.delete(joinBytes(prefix, key)),
-    });
-    const saved = entries.get(prefix);
-    if (saved === undefined) return;
-    const input = new Reader(saved);
+    const saved = entries.get(Uint8Array.of(tag));
+    if (saved !== undefined) this.#load(new Reader(saved));
+    this.#records = openRecords(entries, { tag, next: { number: this.#end, start: 0 } }, this.#first, rules);
+  }
+
+  #load(input: Reader): void {
     this.identity = input.digest();
-    this.inLog.count = input.u48();
-    this.inLog.bytes = input.u48();
+    this.#inLog.count = input.u48();
+    this.#inLog.bytes = input.u48();
     this.#first = input.u48();
     this.#end = input.u48();
     this.bytes = input.u48();
     this.lost.read(input);
+  }
+
+  /** Counts a new event of the log. */
+  count(bytes: number): void {
+    this.#inLog.count += 1;
+    this.#inLog.bytes += bytes;
   }
 
   /**
@@ -69,12 +71,11 @@ export class WriterShare {
    */
   take({ number, encoded }: KeptEvent): void {
     const { count, bytes } = this.#limit;
-    const isKept = this.inLog.count <= count && this.inLog.bytes <= bytes;
-    this.inLog.count -= 1;
-    this.inLog.bytes -= encoded.length;
+    const isKept = this.#inLog.count <= count && this.#inLog.bytes <= bytes;
+    this.#inLog.count -= 1;
+    this.#inLog.bytes -= encoded.length;
     if (!isKept) return this.lost.add(keyOfEvent(encoded), number);
-    const record = new Writer(HEADER_BYTES + encoded.length).u48(number).bytes(encoded);
-    this.#records.add(this.#end, record.finish());
+    this.#records.add(encoded, number);
     this.#end += 1;
     this.bytes += encoded.length;
     while (this.#end - this.#first > count || this.bytes > bytes) this.deleteOldest();
@@ -86,7 +87,7 @@ export class WriterShare {
     let high = this.#end;
     while (low < high) {
       const middle = Math.floor((low + high) / 2);
-      if (new Reader(this.#records.start(middle)).u48() > after) high = middle;
+      if (this.#records.header(middle).label > after) high = middle;
       else low = middle + 1;
     }
     for (; low < this.#end; low += 1) yield this.#read(low);
@@ -94,16 +95,17 @@ export class WriterShare {
 
   flush(): void {
     this.#records.flush();
-    const out = new Writer(128).digest(this.identity).u48(this.inLog.count).u48(this.inLog.bytes);
+    const out = new Writer(128).digest(this.identity).u48(this.#inLog.count).u48(this.#inLog.bytes);
     this.lost.write(out.u48(this.#first).u48(this.#end).u48(this.bytes));
     this.#entries.put(Uint8Array.of(this.tag), out.finish());
   }
 
   /** Deletes the oldest kept event, and returns its size. */
   deleteOldest(): number {
-    const { number, encoded } = this.#read(this.#first);
+    const header = this.#records.header(this.#first);
+    const { number, encoded } = this.#read(this.#first, header);
     this.lost.add(keyOfEvent(encoded), number);
-    this.#records.deleteOldest(this.#first, HEADER_BYTES + encoded.length);
+    this.#records.deleteOldest(this.#first, header);
     this.#first += 1;
     this.bytes -= encoded.length;
     return encoded.length;
@@ -111,19 +113,13 @@ export class WriterShare {
 
   /** Deletes the oldest kept event if its number is at most `last`. Returns the event's size, or else 0. */
   eraseOldest(last: number): number {
-    if (this.#first < this.#end && this.#read(this.#first).number <= last) return this.deleteOldest();
+    if (this.#first < this.#end && this.#records.header(this.#first).label <= last)
+      return this.deleteOldest();
     this.#records.eraseBefore(this.#first);
     return 0;
   }
 
-  #read(place: number): KeptEvent {
-    const start = this.#records.start(place);
-    const input = new Reader(start);
-    const number = input.u48();
-    const length = input.u32();
-    return {
-      number,
-      encoded: this.#records.whole(place, start, HEADER_BYTES + length).subarray(HEADER_BYTES),
-    };
+  #read(place: number, header: Header = this.#records.header(place)): KeptEvent {
+    return { number: header.label, encoded: this.#records.read(place, header) };
   }
 }
