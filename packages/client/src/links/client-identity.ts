@@ -3,6 +3,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import {
   type ClientId,
   clientIdOf,
+  JOINING_MARK,
   SESSION_BYTES,
   SIGNING_PREFIX,
   USER_PREFIX,
@@ -14,7 +15,7 @@ import { type ClientKey, callerOf } from "../users/client-key.ts";
 /**
  * Draws the id of a client session. Two of its bytes select the session's first coordinator
  * (`defaultCoordinatorOf`): the given replica, or the default coordinator of the given key. Its prefix tells
- * replicas whether the key acts for a user.
+ * replicas whether the key acts for a user, and that this library verifies joined results.
  */
 export function drawSession(
   first: ReplicaId | Digest,
@@ -25,7 +26,8 @@ export function drawSession(
   const selector =
     typeof first === "number" ? [first >> 8, first] : [first.charCodeAt(29), first.charCodeAt(30)];
   session.set(selector, SESSION_BYTES - 3);
-  session.set(Array.from(isOfUser ? USER_PREFIX : SIGNING_PREFIX, (byte) => byte.charCodeAt(0)));
+  const prefix = (isOfUser ? USER_PREFIX : SIGNING_PREFIX) + JOINING_MARK;
+  session.set(Array.from(prefix, (byte) => byte.charCodeAt(0)));
   return session;
 }
 

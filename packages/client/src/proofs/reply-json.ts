@@ -36,6 +36,7 @@ export function replyToJson(reply: VerifiedReply): Record<string, unknown> {
       index: proof.index,
       count: proof.count,
       path: proof.path.map(toHex),
+      ...(proof.isJoined && { joined: true }),
     },
     ...(vouches && {
       vouches: {
@@ -66,6 +67,7 @@ export function replyFromJson(json: unknown): VerifiedReply {
       index: proof.integer("index", 0, LIMITS.batchBytesMax),
       count: proof.integer("count", 1, LIMITS.batchBytesMax),
       path: proof.hexes("path", DIGEST_BYTES, PATH_MAX).map((digest) => toDigest(fromHex(digest))),
+      ...(Object(json).proof.joined === true && { isJoined: true }),
     },
     ...(proof === null && { vouches: readVouches(shape.field("vouches")) }),
     ...(shape.has("epochs") && { epochs: readLineage(Object(json).epochs) }),
@@ -100,7 +102,8 @@ export function claimOf(reply: VerifiedReply, proof: ReplyProof): ProvenReply {
   const { request, timestamp, seq, entry, outcomes } = reply;
   const client = reply.client + (request?.session ?? "");
   const digest = request?.digest;
-  const { aggregate, index, count, path } = proof;
+  const { aggregate, index, count, path, isJoined } = proof;
   const results = outcomes.map(encodeOutcome);
-  return { type: "proven", client, digest, timestamp, seq, entry, index, count, path, aggregate, results };
+  const place = { index, count, path, isJoined };
+  return { type: "proven", client, digest, timestamp, seq, entry, ...place, aggregate, results };
 }

@@ -22,6 +22,8 @@ export interface ReplyProof {
   readonly index: number;
   readonly count: number;
   readonly path: readonly Digest[];
+  /** Set if the request's results are hashed as one, and not each as a leaf. */
+  readonly isJoined?: true | undefined;
 }
 
 /** What the reads of one bundle share for their proofs. It holds no query and no result. */

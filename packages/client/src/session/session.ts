@@ -210,10 +210,10 @@ export class Session {
     if (this.#closed) return;
     job.submission.proofsUnderWay -= 1;
     const { reply, root, submission } = job;
-    const { index, count, path } = reply;
+    const { index, count, path, isJoined } = reply;
     if (aggregate === null) this.#port.report(job.from, Misbehaviour.BadCertificate);
     else if (this.#submissions.byTimestamp(reply.timestamp) === submission)
-      this.#acceptReply(submission, reply, { root, aggregate, index, count, path }, now);
+      this.#acceptReply(submission, reply, { root, aggregate, index, count, path, isJoined }, now);
     this.advance(now);
   }
 

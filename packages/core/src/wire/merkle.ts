@@ -12,6 +12,7 @@ export const Leaf = {
   TreeBranch: 5,
   SessionRequest: 6,
   OrderedBranch: 7,
+  JoinedRequest: 10,
 } as const;
 
 /** The maximum length of a Merkle path, which suffices for 2^32 leaves. */

@@ -105,7 +105,7 @@ export class LateProofs {
   #beginProof(client: Digest, kept: KeptReply): LateProof {
     const { self, hash, jobs, port } = this.#options;
     const { seq, entry, timestamp, results, path } = kept;
-    const leaf = requestLeaf({ client, timestamp, digest: kept.request }, results, hash);
+    const leaf = requestLeaf({ client, timestamp, digest: kept.request }, results, hash, kept.isJoined);
     const root = present(rootFromPath(leaf, kept, path, hash), "a kept reply has a path to its root");
     const claim = { type: "execution", seq, entry, root } as const;
     const late: LateProof = {

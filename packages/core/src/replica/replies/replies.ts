@@ -67,7 +67,7 @@ export function plain(client: Digest, { timestamp, request: digest, seq, entry, 
 
 /** A kept reply with the proof of its entry. */
 export function proven(client: Digest, kept: KeptReply, proof: ExecProof): Reply {
-  const { timestamp, seq, entry, index, count, path, results } = kept;
+  const { timestamp, seq, entry, index, count, path, isJoined, results } = kept;
   return {
     type: "proven",
     client,
@@ -80,5 +80,6 @@ export function proven(client: Digest, kept: KeptReply, proof: ExecProof): Reply
     results,
     aggregate: proof.aggregate,
     ...(hasSession(client) && { digest: kept.request }),
+    ...(isJoined && { isJoined }),
   };
 }

@@ -28,6 +28,17 @@ export const SIGNING_PREFIX = "\xa7sig";
 /** The first bytes of a certified key's session. Its requests never execute as those of a plain key. */
 export const USER_PREFIX = "\xa7usr";
 
+/**
+ * These bytes follow the prefix in the session of a client that can verify joined results. The libraries of 0.9.0
+ * draw them at random, and its replicas ignore them.
+ */
+export const JOINING_MARK = "\xa7one";
+
+/** Whether the results of the client's bundles may be hashed as one. */
+export function takesJoinedResults(client: ClientId): boolean {
+  return client.startsWith(JOINING_MARK, DIGEST_BYTES + SIGNING_PREFIX.length);
+}
+
 /** Whether the session acts for a user. */
 export function isUserSession(client: ClientId): boolean {
   return client.startsWith(USER_PREFIX, DIGEST_BYTES);

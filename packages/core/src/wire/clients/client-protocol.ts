@@ -1,6 +1,5 @@
 import { type Digest, REPLICAS_MAX, type ReplicaId } from "../../kernel/ids.ts";
 import { LIMITS } from "../limits.ts";
-import { PATH_MAX } from "../merkle.ts";
 import { ASSIGNMENT } from "../peers/assignments.ts";
 import type { AssignRequest } from "../peers/messages.ts";
 import { DecodeError, Reader } from "../reader.ts";
@@ -9,6 +8,7 @@ import type { Hash } from "../value.ts";
 import { Writer } from "../writer.ts";
 import { type ClientId, hasSession, readClient, writeClient } from "./client-id.ts";
 import { type PlainReply, type ProvenReply, type Refusal, RefusalCode, type Reply } from "./reply.ts";
+import { readPlace, writePlace } from "./reply-place.ts";
 import { Request } from "./request.ts";
 
 /**
@@ -204,8 +204,8 @@ function readPlain(input: Reader): PlainReply {
 }
 
 function writeProven(reply: ProvenReply, out: Writer): Writer {
-  writeHead(reply, out).u32(reply.index).u32(reply.count).u8(reply.path.length);
-  return writeResults(reply.results, out.digests(reply.path).bytes(reply.aggregate));
+  writePlace(reply, writeHead(reply, out));
+  return writeResults(reply.results, out.bytes(reply.aggregate));
 }
 
 function readProven(input: Reader): ProvenReply {
@@ -214,13 +214,8 @@ function readProven(input: Reader): ProvenReply {
   const timestamp = input.u48();
   const seq = input.u48();
   const entry = input.u16();
-  const index = input.u32();
-  const count = input.u32();
+  const { index, count, path, isJoined } = readPlace(input);
   if (count > LIMITS.batchBytesMax) throw new DecodeError("more requests than an entry holds");
-  const length = input.u8();
-  if (length > PATH_MAX) throw new DecodeError("a path that no tree has");
-  const path: Digest[] = [];
-  for (let i = 0; i < length; i += 1) path.push(input.digest());
   const aggregate = input.bytes(LIMITS.certificateBytesMax).slice();
   return {
     type: "proven",
@@ -234,6 +229,7 @@ function readProven(input: Reader): ProvenReply {
     aggregate,
     results: readResults(input),
     ...named,
+    ...(isJoined && { isJoined }),
   };
 }
 

@@ -5,7 +5,8 @@ import { DecodeError, Reader, unlessMalformed } from "../reader.ts";
 import { decodeUtf8, encodeUtf8 } from "../utf8.ts";
 import type { Hash } from "../value.ts";
 import { Writer } from "../writer.ts";
-import { type ClientId, writeClient } from "./client-id.ts";
+import { type ClientId, hasSession, writeClient } from "./client-id.ts";
+import type { ReplyPlace } from "./reply-place.ts";
 import { readUser, USER_BYTES_MAX, type User, writeUser } from "./user-id.ts";
 
 /** A replica's answer to a client's request. */
@@ -88,7 +89,7 @@ export const OutcomeCode = {
 export type OutcomeCode = (typeof OutcomeCode)[keyof typeof OutcomeCode];
 
 /** Results of a request, with the one proof that a client needs (linear-hybster.md 5). */
-export interface ProvenReply {
+export interface ProvenReply extends ReplyPlace {
   readonly type: "proven";
   readonly client: ClientId;
   readonly timestamp: number;
@@ -97,10 +98,6 @@ export interface ProvenReply {
   /** The position of the request's batch in the global order: slot `seq`, entry `entry`. */
   readonly seq: SequenceNumber;
   readonly entry: number;
-  /** The position of this request among the `count` answered requests of the entry. */
-  readonly index: number;
-  readonly count: number;
-  readonly path: readonly Digest[];
   /** The certificate over the Merkle root that is computed from `results` and `path`. */
   readonly aggregate: Uint8Array;
   readonly results: readonly Uint8Array[];
@@ -278,6 +275,9 @@ function textIn(bytes: Uint8Array): string {
   }
 }
 
+/** The leaf of a session's request begins with its tag, the client, the digest, the timestamp and the count. */
+const SESSION_HEAD_BYTES = 1 + 64 + DIGEST_BYTES + 6 + 4;
+
 /**
  * The leaf that was computed last, with a copy of its result. Most writes have the same result as the write
  * before.
@@ -295,12 +295,36 @@ export function resultLeaf(result: Uint8Array, hash: Hash): Digest {
   return lastLeaf.leaf;
 }
 
+type RequestName = Pick<ProvenReply, "client" | "timestamp" | "digest">;
+
 /**
  * The Merkle leaf of one request in the tree of its entry. It covers the client, the timestamp and all
- * results, and for a client session also the digest of the request.
+ * results, and for a client session also the digest of the request. Only a session's results can be joined.
  */
 export function requestLeaf(
-  { client, timestamp, digest = "" }: Pick<ProvenReply, "client" | "timestamp" | "digest">,
+  request: RequestName,
+  results: readonly Uint8Array[],
+  hash: Hash,
+  isJoined = false,
+): Digest {
+  return isJoined ? joinedLeaf(request, results, hash) : leafOverTree(request, results, hash);
+}
+
+function joinedLeaf(
+  { client, timestamp, digest = "" }: RequestName,
+  results: readonly Uint8Array[],
+  hash: Hash,
+): Digest {
+  let size = SESSION_HEAD_BYTES;
+  for (const result of results) size += 4 + result.length;
+  const out = writeClient(Writer.pooled(size).u8(Leaf.JoinedRequest), client).digest(digest);
+  out.u48(timestamp).u32(results.length);
+  for (const result of results) out.bytes(result);
+  return hash(out.finish());
+}
+
+function leafOverTree(
+  { client, timestamp, digest = "" }: RequestName,
   results: readonly Uint8Array[],
   hash: Hash,
 ): Digest {
@@ -309,7 +333,9 @@ export function requestLeaf(
   const out =
     client.length === DIGEST_BYTES
       ? Writer.pooled(75).u8(Leaf.Request).digest(client)
-      : writeClient(Writer.pooled(139).u8(Leaf.SessionRequest), client).digest(digest);
+      : writeClient(Writer.pooled(SESSION_HEAD_BYTES + DIGEST_BYTES).u8(Leaf.SessionRequest), client).digest(
+          digest,
+        );
   out.u48(timestamp).u32(leaves.length);
   return hash(out.digest(merkleRoot(leaves, hash)).finish());
 }
@@ -322,9 +348,10 @@ export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
 }
 
 /**
- * Computes the Merkle root from a reply's results and path; null if the path has the wrong shape. The caller
+ * Computes the Merkle root from a reply's results and path; null if the reply has the wrong shape. The caller
  * must verify the reply's aggregate against this root.
  */
 export function rootOfReply(reply: ProvenReply, hash: Hash): Digest | null {
-  return rootFromPath(requestLeaf(reply, reply.results, hash), reply, reply.path, hash);
+  if (reply.isJoined && !hasSession(reply.client)) return null;
+  return rootFromPath(requestLeaf(reply, reply.results, hash, reply.isJoined), reply, reply.path, hash);
 }

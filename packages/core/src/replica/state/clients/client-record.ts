@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { type ClientId, readClient, writeClient } from "../../../wire/clients/client-id.ts";
 import { OUTCOME_BYTES_MAX } from "../../../wire/clients/reply.ts";
+import { readPlace, writePlace } from "../../../wire/clients/reply-place.ts";
 import { LIMITS } from "../../../wire/limits.ts";
-import { PATH_MAX } from "../../../wire/merkle.ts";
 import { DecodeError, type Reader } from "../../../wire/reader.ts";
 import type { Writer } from "../../../wire/writer.ts";
 import { type KeptReply, type QueuedReply, queued } from "../retention/kept-replies.ts";
@@ -72,8 +72,7 @@ export function writeRecord(client: ClientId, record: ClientRecord, out: Writer)
   out.u32(record.replies.length + (record.isWithinBudget ? WITHIN_BUDGET : 0));
   for (const { reply } of record.replies) {
     out.u48(reply.timestamp).digest(reply.request).u48(reply.seq).u16(reply.entry);
-    out.u32(reply.index).u32(reply.count).u8(reply.path.length);
-    out.digests(reply.path).u32(reply.results.length);
+    writePlace(reply, out).u32(reply.results.length);
     for (const result of reply.results) out.bytes(result);
   }
 }
@@ -100,14 +99,10 @@ function readReplies(input: Reader, count: number): KeptReply[] {
 }
 
 function readReply(input: Reader): KeptReply {
-  const place = { timestamp: input.u48(), request: input.digest(), seq: input.u48(), entry: input.u16() };
-  const leaf = { index: input.u32(), count: input.u32() };
-  const length = input.u8();
-  if (length > PATH_MAX) throw new DecodeError("a path that no tree has");
-  const path: Digest[] = [];
-  for (let i = 0; i < length; i += 1) path.push(input.digest());
+  const head = { timestamp: input.u48(), request: input.digest(), seq: input.u48(), entry: input.u16() };
+  const place = readPlace(input);
   const resultCount = input.count(LIMITS.requestCommandsMax, 4);
   const results: Uint8Array[] = [];
   for (let i = 0; i < resultCount; i += 1) results.push(input.bytes(OUTCOME_BYTES_MAX));
-  return { path, results, ...place, ...leaf };
+  return { results, ...head, ...place };
 }

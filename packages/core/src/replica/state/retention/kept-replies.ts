@@ -1,5 +1,6 @@
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { isUser } from "../../../wire/clients/accounts.ts";
+import type { ReplyPlace } from "../../../wire/clients/reply-place.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import { Shares } from "./shares.ts";
 
@@ -19,15 +20,12 @@ const DIGEST_BYTES = 32;
 const RESULT_BYTES = 64;
 
 /** An executed request's answer, kept for a client that did not get it. */
-export interface KeptReply {
+export interface KeptReply extends ReplyPlace {
   readonly timestamp: number;
   /** The digest of the executed request. A different request with the same timestamp is refused. */
   readonly request: Digest;
   readonly seq: SequenceNumber;
   readonly entry: number;
-  readonly index: number;
-  readonly count: number;
-  readonly path: readonly Digest[];
   /** Empty for a request of `OperationKind.Read`, which cannot be answered again. */
   readonly results: readonly Uint8Array[];
 }
