@@ -33,7 +33,9 @@ export interface Totals {
 
 const FIRST_CLOCK = 1_800_000_000_000;
 const MILLIS_PER_BATCH = 20;
-const CLIENTS = Array.from({ length: 256 }, (_, id) => digestOf(Uint8Array.of(id)));
+/** A session as this version's library draws it. It is spelled out, because both builds must get the same. */
+const SESSION = "\xa7sig\xa7one".padEnd(16, "s");
+const CLIENTS = Array.from({ length: 256 }, (_, id) => digestOf(Uint8Array.of(id)) + SESSION);
 
 const [program = "", cacheBytes] = process.argv.slice(2);
 const store = new NodeFile("nodes", Number(cacheBytes));
