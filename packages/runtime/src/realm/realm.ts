@@ -6,6 +6,7 @@ import vm from "node:vm";
 import { present } from "@destiny/core/kernel/invariant";
 import { callLimitsOf } from "@destiny/core/service/interface/call-limits";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/values/data-errors";
+import { restoreFastAccess } from "../determinism/built-ins/freeze-built-ins.ts";
 import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { checkUse } from "../determinism/guard/resource-guard.ts";
 import { beginHidingFrames } from "../determinism/output/hidden-stacks.ts";
@@ -17,6 +18,7 @@ import { meter, resetMeter } from "./metering/meter.ts";
 import { DESTINY } from "./module-graph.ts";
 import type { ModuleInstances, ModuleRealm } from "./module-instances.ts";
 import { NodeModules } from "./node-modules.ts";
+import { countForeignPromises } from "./promise-count.ts";
 import * as SHARED from "./shared-modules.ts";
 
 type AnyFunction = (...args: unknown[]) => unknown;
@@ -40,7 +42,11 @@ export class Realm implements ModuleRealm {
   readonly #checkBuiltIns: () => void;
   readonly #functions = new WeakMap<vm.Script, AnyFunction>();
   readonly #addedGlobals = new WeakMap<ModuleInstances, PropertyDescriptorMap>();
+  /** The evaluations that may have made a promise. A kept resolver can queue a callback in any of their later calls. */
+  readonly #withPromises = new WeakSet<ModuleInstances>();
   #entered: ModuleInstances | undefined;
+  /** The count of promises when the present evaluation was entered; undefined if it had promises then. */
+  #promisesBefore: number | undefined = countForeignPromises();
 
   constructor(isTrial: boolean) {
     const { global } = this;
@@ -51,7 +57,9 @@ export class Realm implements ModuleRealm {
     const node = new NodeModules(requireAt);
     Object.assign(global, node.copiedGlobals);
     PLAIN_PROTOTYPES.add(global.Object.prototype).add(global.Array.prototype);
-    const own: Record<string, unknown> = { shared: { ...SHARED }, "node:vm": vm };
+    const shared = { ...SHARED };
+    restoreFastAccess(shared);
+    const own: Record<string, unknown> = { shared, "node:vm": vm };
     insideScript ??= readInsideScript();
     this.functionOf(insideScript)(this.inside, (name: string) => own[name] ?? node.get(name), Uint8Array);
     this.#checkBuiltIns = this.inside.prepareRealm(globalThis, isTrial, (name) => node.get(name));
@@ -69,10 +77,18 @@ export class Realm implements ModuleRealm {
   }
 
   #exchangeGlobals(instances: ModuleInstances): void {
-    this.endCall();
+    this.#runCallbacks();
     const added = this.replaceGlobals(this.#addedGlobals.get(instances) ?? {});
-    if (this.#entered !== undefined) this.#addedGlobals.set(this.#entered, added);
+    if (this.#entered !== undefined) {
+      this.#addedGlobals.set(this.#entered, added);
+      if (this.#mayHaveCallbacks()) this.#withPromises.add(this.#entered);
+    }
     this.#entered = instances;
+    this.#promisesBefore = this.#withPromises.has(instances) ? undefined : countForeignPromises();
+  }
+
+  #mayHaveCallbacks(): boolean {
+    return countForeignPromises() !== this.#promisesBefore;
   }
 
   /** Puts these globals in place of those that programs have added, and returns those. */
@@ -139,6 +155,10 @@ export class Realm implements ModuleRealm {
    * function without limits, such as `initial`, get the limits of a call, so that an endless chain ends.
    */
   endCall(): void {
+    if (this.#mayHaveCallbacks()) this.#runCallbacks();
+  }
+
+  #runCallbacks(): void {
     const run = (): void => runGuarded(undefined, () => this.runMicrotasks());
     if (meter.call === undefined) runCall(CALLBACK_LIMITS, undefined, run);
     else run();
