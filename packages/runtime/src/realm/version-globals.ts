@@ -5,7 +5,7 @@ import type { StandardSchema } from "@destiny/core/service/values/standard-schem
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { ProgramModule } from "../program/version-file/program-module.ts";
 import { programsIn, splitProgram } from "../program/version-file/succession.ts";
-import { countSizeSteps } from "./metering/meter.ts";
+import { countSizeSteps } from "./metering/counting.ts";
 import type { Realm } from "./realm.ts";
 
 type AnyFunction = (...given: unknown[]) => unknown;

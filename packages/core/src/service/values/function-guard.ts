@@ -33,9 +33,21 @@ export const FUNCTION_GUARD: symbol = Symbol.for("destiny.function-guard");
 
 const NO_GUARD: FunctionGuard = { call: (run) => run(), pure: (run) => run() };
 
+let fixedGuard: FunctionGuard | undefined;
+
+/** Installs a guard for good, as a realm does. This copy of the package then counts without a lookup. */
+export function fixFunctionGuard(guard: FunctionGuard): void {
+  Reflect.set(Reflect, FUNCTION_GUARD, guard);
+  fixedGuard = guard;
+}
+
 /** The guard of this process. */
 export function functionGuard(): FunctionGuard {
-  return (Reflect as unknown as Record<symbol, FunctionGuard | undefined>)[FUNCTION_GUARD] ?? NO_GUARD;
+  return (
+    fixedGuard ??
+    (Reflect as unknown as Record<symbol, FunctionGuard | undefined>)[FUNCTION_GUARD] ??
+    NO_GUARD
+  );
 }
 
 /** As `count` of this process's guard. To be called only where an error leaves the state consistent. */

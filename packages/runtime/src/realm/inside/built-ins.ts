@@ -4,7 +4,7 @@ import { SavedBuiltIns } from "../../determinism/built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../determinism/guard/determinism-guard.ts";
 import { installPortableBuiltIns } from "../../determinism/portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
-import { countSizeSteps } from "../metering/meter.ts";
+import { countSizeSteps } from "../metering/counting.ts";
 import { alignEngine } from "./listed/engine-differences.ts";
 import { prepareErrors } from "./listed/errors.ts";
 import { guardLocaleAlways } from "./listed/intl.ts";

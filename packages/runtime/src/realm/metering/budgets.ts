@@ -1,11 +1,10 @@
 // Applies the limits of a call to a user's functions, also in background steps.
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
-import { freezeClass } from "@destiny/core/service/values/freeze-class";
-import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { sizeMeter } from "../../determinism/built-ins/size-meter.ts";
 import { throwingSnapshot } from "./counted-errors.ts";
-import { CountedCall, countSizeSteps, countSteps, meter, noteThrown, resetMeter } from "./meter.ts";
+import { countSizeSteps } from "./counting.ts";
+import { CountedCall, meter, resetMeter } from "./meter.ts";
 
 sizeMeter.count = countSizeSteps;
 sizeMeter.isEnabled = () => meter.isInstrumented;
@@ -49,40 +48,13 @@ export function runStep<Result>(
   }
 }
 
-/** The guard of a realm: a function that has reached a limit fails, whatever it returns. */
-export function countingGuard(inner: FunctionGuard): FunctionGuard {
-  const pure = checked(inner.pure);
-  const guard: FunctionGuard = {
-    ...inner,
-    call: checked(inner.call),
-    pure: (code) =>
-      step === undefined || meter.call !== undefined ? pure(code) : inStep(step, () => pure(code)),
-    count(steps) {
-      meter.accesses += 1;
-      countSteps(steps);
-    },
-    countSize: countSizeSteps,
-    countsSizes: () => meter.call !== undefined,
-    isStepFull: () => step !== undefined && step.units >= step.limits.workMax,
-  };
-  freezeClass(guard);
-  return guard;
+/** Runs a user's function outside a call. In a background step, the function has the limits of a call. */
+export function runInStep<Result>(code: () => Result): Result {
+  if (step === undefined) return code();
+  return runCall(step.limits, { work: step, isOrdered: true }, () => throwingSnapshot(code), step.onLimit);
 }
 
-function checked(run: FunctionGuard["call"]): FunctionGuard["call"] {
-  return (code) => {
-    try {
-      const result = run(code);
-      countSteps(0);
-      return result;
-    } catch (error) {
-      noteThrown(error);
-      throw error;
-    }
-  };
-}
-
-function inStep<Result>(running: NonNullable<typeof step>, code: () => Result): Result {
-  const invocation = { work: running, isOrdered: true };
-  return runCall(running.limits, invocation, () => throwingSnapshot(code), running.onLimit);
+/** Whether the functions of the running background step have done as much work as one call may do. */
+export function isStepFull(): boolean {
+  return step !== undefined && step.units >= step.limits.workMax;
 }

@@ -8,7 +8,8 @@ import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { CAUSES_MAX } from "../../determinism/output/error-description.ts";
 import { copyFrames, HIDDEN_CAUSES } from "../../determinism/output/hidden-stacks.ts";
 import { HEAVY_ERRORS, withoutGetters } from "../../determinism/output/thrown-values.ts";
-import { countSizeSteps, meter, noteThrown, STEPS_PER_UNIT, withoutSteps } from "./meter.ts";
+import { countSizeSteps, stepsMaxOf } from "./counting.ts";
+import { meter, noteThrown, STEPS_PER_UNIT, withoutSteps } from "./meter.ts";
 
 /** A call with fewer steps cannot have filled much memory. */
 const LIGHT_STEPS_MAX = 50_000;
@@ -20,7 +21,7 @@ export function countThrown(error: unknown): unknown {
   const snapshot = countedSnapshot(call.failure ?? error);
   // Even `instanceof` runs the code of a proxy.
   const passed = inheritsFromProxy(error) ? snapshot : error;
-  const accessSteps = limits.workMax * STEPS_PER_UNIT - call.stepsMax || 0;
+  const accessSteps = limits.workMax * STEPS_PER_UNIT - stepsMaxOf(call) || 0;
   const thrown = call.failure ?? passed;
   if (meter.steps + meter.sizeSteps + accessSteps > LIGHT_STEPS_MAX) HEAVY_ERRORS.add(Object(thrown));
   return passed;

@@ -16,7 +16,8 @@ import { z } from "zod";
 import * as mini from "zod/mini";
 import { RealmProgram } from "../realm-program.ts";
 import { RealmService } from "../realm-service.ts";
-import { countingGuard, runCall } from "./budgets.ts";
+import { runCall } from "./budgets.ts";
+import { countingGuard } from "./counting-guard.ts";
 import { resetMeter } from "./meter.ts";
 
 /** The verdict of a check, and the size steps that it has counted. */

@@ -83,31 +83,23 @@ export const meter: {
 export class CountedCall {
   /** The first limit that the call has reached, as the error with which the call fails. */
   failure: Error | undefined;
+  readonly limits: CallLimits;
+  readonly work: WorkMeter;
+  readonly unitsBefore: number;
   readonly #isOrdered: boolean;
-  readonly #limits: CallLimits;
-  readonly #work: WorkMeter;
-  readonly #unitsBefore: number;
 
   /** `work` counts the call's accesses to collections, which share the limit with its steps. */
   constructor(limits: CallLimits, work: WorkMeter = { units: 0 }, isOrdered = false) {
     this.#isOrdered = isOrdered;
-    this.#limits = limits;
-    this.#work = work;
-    this.#unitsBefore = work.units;
-  }
-
-  /** The steps for which the accesses so far have left room. */
-  get stepsMax(): number {
-    if (this.failure !== undefined) return -1;
-    const { workMax } = this.#limits;
-    const excess = Math.max(0, meter.sizeSteps - meter.sizeRoom);
-    return (workMax - (this.#work.units - this.#unitsBefore)) * STEPS_PER_UNIT - excess;
+    this.limits = limits;
+    this.work = work;
+    this.unitsBefore = work.units;
   }
 
   /** Counts all code for this call, until {@link end}. */
   begin(): void {
     meter.accesses = 0;
-    begin(this, this.#limits);
+    begin(this, this.limits);
   }
 
   /** What the call throws in place of an error: {@link failure}, if the call has reached a limit. */
@@ -118,23 +110,23 @@ export class CountedCall {
 
   /** Adds the call's computing to the work by which clients take turns. */
   end(): void {
-    const work = this.#work;
-    const { workMax, isCharged } = this.#limits;
+    const work = this.work;
+    const { workMax, isCharged } = this.limits;
     const units = (meter.steps + meter.sizeSteps + meter.ownSteps) / STEPS_PER_UNIT;
     if (work.usage !== undefined) this.#noteUsage(work.usage);
     begin(undefined, LIMITS_OUTSIDE_CALLS);
     if (this.failure !== undefined) {
       // If the real stack has overflowed, each replica has done another amount of work.
-      const most = workMax + sizeRoomOf(this.#limits);
-      work.units = this.#unitsBefore + Math.max(FAILURE_UNITS, most);
+      const most = workMax + sizeRoomOf(this.limits);
+      work.units = this.unitsBefore + Math.max(FAILURE_UNITS, most);
     } else if (!this.#isOrdered) work.units += units;
     else if (isCharged) work.units += roundedCharge(units);
   }
 
   #noteUsage(usage: CallUsage): void {
-    const units = this.#work.units - this.#unitsBefore + meter.steps / STEPS_PER_UNIT;
+    const units = this.work.units - this.unitsBefore + meter.steps / STEPS_PER_UNIT;
     const withSizes = units + meter.sizeSteps / STEPS_PER_UNIT;
-    usage.workShare = Math.min(1, shareOfLimit(this.#limits, units, withSizes));
+    usage.workShare = Math.min(1, shareOfLimit(this.limits, units, withSizes));
     usage.units = units;
     // A raise compares this number with the limit.
     usage.withSizes = withSizes + meter.skippedSteps / STEPS_PER_UNIT;
@@ -164,7 +156,7 @@ function begin(call: CountedCall | undefined, limits: CallLimits): void {
   meter.skippedSteps = 0;
   meter.sizeRoom = sizeRoomOf(limits) * STEPS_PER_UNIT;
   meter.depth = 0;
-  meter.stepsMax = call?.stepsMax ?? Number.POSITIVE_INFINITY;
+  meter.stepsMax = limits.workMax * STEPS_PER_UNIT;
 }
 
 /** To be called when an evaluation is entered. A conversion that was ended by force has left its depth behind. */
@@ -183,7 +175,7 @@ function noteLimit(limit: Limit, overflow?: Error): Error | undefined {
   if (call === undefined || call.failure !== undefined) return call?.failure;
   const failure = new Error(MESSAGES[limit](limits[limit]));
   call.failure = overflow === undefined ? failure : withOriginal(failure, overflow);
-  meter.stepsMax = call.stepsMax;
+  meter.stepsMax = -1;
   return failure;
 }
 
@@ -193,21 +185,6 @@ export function noteThrown(error: unknown): void {
     meter.hasOverflowed = true;
     noteLimit("depthMax", error);
   } else if (error instanceof TypeError) restoreMessage(error);
-}
-
-/** Counts work outside the service's own code. Throws at the limit, and does nothing outside a counted call. */
-export function countSteps(steps: number): void {
-  if (meter.call === undefined) return;
-  if (steps > 0) meter.steps += Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER));
-  meter.stepsMax = meter.call.stepsMax;
-  if (meter.steps > meter.stepsMax) exceed("workMax");
-}
-
-/** As {@link countSteps}, for steps that grow with the size of a value. */
-export function countSizeSteps(steps: number): void {
-  if (meter.call === undefined) return;
-  if (steps > 0) meter.sizeSteps += Math.ceil(Math.min(steps, Number.MAX_SAFE_INTEGER));
-  countSteps(0);
 }
 
 /**

@@ -13,8 +13,10 @@ import { RecentCalls } from "../../determinism/output/recent-calls.ts";
 import { withoutGetters } from "../../determinism/output/thrown-values.ts";
 import { placeInRealm } from "../../placement/placement.ts";
 import { RealmService } from "../realm-service.ts";
-import { countingGuard, runCall, runStep } from "./budgets.ts";
-import { countSteps, resetMeter } from "./meter.ts";
+import { runCall, runStep } from "./budgets.ts";
+import { countSteps } from "./counting.ts";
+import { countingGuard } from "./counting-guard.ts";
+import { resetMeter } from "./meter.ts";
 
 const WORK_MAX = 1_000;
 const LIMIT = `exceeded its limit of ${WORK_MAX} units`;

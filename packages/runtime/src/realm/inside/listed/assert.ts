@@ -1,5 +1,5 @@
 // `node:assert` with fixed messages. Node's quote the source file, and differ between its versions.
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
 import { test } from "../patterns/regexp-methods.ts";
 import { textOf } from "./conversions.ts";
 import { isDeepEqual, isLooselyEqual } from "./deep-equal.ts";

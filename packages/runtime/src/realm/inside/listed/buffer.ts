@@ -1,7 +1,7 @@
 // A `Buffer` of the realm. Each has memory of its own, which begins as zeros.
 import nodeModule, { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
 import { withOneNaN } from "../prices/one-nan.ts";
 import { converted, textOf } from "./conversions.ts";
 import {

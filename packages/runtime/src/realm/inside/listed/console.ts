@@ -2,7 +2,8 @@
 import { types } from "node:util";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
 import { wholeStackOf } from "../../../determinism/output/hidden-stacks.ts";
-import { countSizeSteps, countSteps, meter } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
+import { meter } from "../../metering/meter.ts";
 import { chargeKeys } from "../prices/hash-keys.ts";
 import { printed } from "../prices/operators.ts";
 import { V8_MESSAGE_MAX } from "../prices/sizes.ts";

@@ -1,6 +1,6 @@
 // Node's comparison recurses without a limit, and its rules change between versions.
 import { types } from "node:util";
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
 import { equality } from "../prices/operators.ts";
 import { lengthOf } from "../prices/sizes.ts";
 import { converted } from "./conversions.ts";

@@ -1,5 +1,5 @@
 // `node:events`. Node's own class has settings for the whole process, and prints warnings from its event loop.
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
 import { KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { withUnlisted } from "./unlisted.ts";
 

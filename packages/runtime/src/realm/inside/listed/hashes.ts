@@ -1,6 +1,6 @@
 // The part of `node:crypto` that needs no key pair. The algorithms are listed, because each build of Node has others.
 import nodeCrypto from "node:crypto";
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { fromNode } from "./buffer.ts";
 import { textOf } from "./conversions.ts";
 import {

@@ -2,7 +2,7 @@ import { INTL_TEXT } from "../../../determinism/guard/determinism-guard.ts";
 import { violation } from "../../../determinism/guard/violations.ts";
 import { inScope } from "../../../program/command-scope.ts";
 import { currentLoading, isReadByOwnFile } from "../../loading.ts";
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { type Members, membersNamed } from "./unlisted.ts";
 
 const CLASSES =

@@ -3,7 +3,8 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import { types } from "node:util";
 import { HIDDEN_CAUSES } from "../../../determinism/output/hidden-stacks.ts";
-import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
+import { noteThrown } from "../../metering/meter.ts";
 import { STEPS } from "../prices/sizes.ts";
 
 const CALL_STEPS = 30;

@@ -1,7 +1,7 @@
 // The globals and modules of Node that a service has (docs/adr/service-realm.md).
 // All are frozen objects of the realm. A change to these lists, or to what they count, needs a feature level.
 import { shadowableAccessor } from "../../../determinism/built-ins/freeze-built-ins.ts";
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { exemptBuiltIns } from "../prices/own-functions.ts";
 import { reading, setPrice } from "../prices/priced-functions.ts";
 import { type BuiltIn, before } from "../prices/sizes.ts";

@@ -1,7 +1,7 @@
 // What a service finds of its process and machine. `allow: ["environment"]` gives it the real values.
 import { isEnvironmentAllowed } from "../../../determinism/guard/resource-guard.ts";
 import { currentLoading, isReadByOwnFile } from "../../loading.ts";
-import { countSteps } from "../../metering/meter.ts";
+import { countSteps } from "../../metering/counting.ts";
 import { callMethod } from "./node-calls.ts";
 import { structuredClone } from "./structured-clone.ts";
 import { type Members, membersNamed, refuseUnlisted, withUnlisted } from "./unlisted.ts";

@@ -2,7 +2,8 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import nodeCrypto, { type KeyObject as NodeKey } from "node:crypto";
 import { HIDDEN_CAUSES } from "../../../determinism/output/hidden-stacks.ts";
-import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
+import { noteThrown } from "../../metering/meter.ts";
 import { fromNode } from "./buffer.ts";
 import { callCrypto, listedHash } from "./hashes.ts";
 import {

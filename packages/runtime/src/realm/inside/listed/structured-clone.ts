@@ -2,7 +2,7 @@
 import { types } from "node:util";
 import { PlainDataError } from "@destiny/core/service/values/data-errors";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
-import { countSizeSteps, countSteps } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
 import { KEPT_STEPS } from "./node-calls.ts";
 
 type CopyOf = (value: unknown) => unknown;

@@ -1,6 +1,6 @@
 import { Buffer as NodeBuffer } from "node:buffer";
 import { TextDecoder as NodeDecoder, TextEncoder as NodeEncoder } from "node:util";
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { textOf } from "./conversions.ts";
 import { callMethod, callNode, forNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";
 import { refuseUnlisted } from "./unlisted.ts";

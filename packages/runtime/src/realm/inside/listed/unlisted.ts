@@ -1,6 +1,6 @@
 // What a service finds in place of the parts of Node that its rules do not list.
 import { violation } from "../../../determinism/guard/violations.ts";
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 
 /** The members of a module or another object, by their names. */
 export type Members = Record<string, unknown>;

@@ -1,5 +1,6 @@
 import nodeUrl from "node:url";
-import { countSizeSteps, countSteps, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps, countSteps } from "../../metering/counting.ts";
+import { noteThrown } from "../../metering/meter.ts";
 import { chargeOwn } from "../prices/own-sizes.ts";
 import { converted, textOf } from "./conversions.ts";
 import { callNode, KEPT_STEPS, sizeOf } from "./node-calls.ts";

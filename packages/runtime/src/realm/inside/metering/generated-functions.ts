@@ -3,7 +3,8 @@ import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import { withoutInsertions } from "../../../instrumentation/insertions.ts";
 import { instrument } from "../../../instrumentation/instrument.ts";
 import { countCommonNodes } from "../../../instrumentation/syntax.ts";
-import { countSizeSteps, meter } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
+import { meter } from "../../metering/meter.ts";
 import { chargeEngine } from "../prices/sizes.ts";
 import { charge } from "./counters.ts";
 

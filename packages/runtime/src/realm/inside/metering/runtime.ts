@@ -1,11 +1,12 @@
 import { isProxy } from "node:util/types";
 import { freezeClass } from "@destiny/core/service/values/freeze-class";
-import { FUNCTION_GUARD, functionGuard } from "@destiny/core/service/values/function-guard";
+import { fixFunctionGuard, functionGuard } from "@destiny/core/service/values/function-guard";
 import { markObject } from "@destiny/core/service/values/inherited-members";
 import { RUNTIME } from "../../../instrumentation/insertions.ts";
 import { rewordMessage } from "../../engine-messages.ts";
-import { countingGuard } from "../../metering/budgets.ts";
-import { countSizeSteps, noteThrown } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
+import { countingGuard } from "../../metering/counting-guard.ts";
+import { noteThrown } from "../../metering/meter.ts";
 import { OWN_GUARD } from "../prices/own-functions.ts";
 import { PRICES_RUNTIME } from "../prices/runtime.ts";
 import { STEPS } from "../prices/sizes.ts";
@@ -71,6 +72,6 @@ freezeClass(Frame);
 
 /** To be called before the realm's built-ins are frozen. */
 export function installMetering(): void {
-  Reflect.set(Reflect, FUNCTION_GUARD, countingGuard({ ...functionGuard(), ...OWN_GUARD }));
+  fixFunctionGuard(countingGuard({ ...functionGuard(), ...OWN_GUARD }));
   instrumentGeneratedFunctions();
 }

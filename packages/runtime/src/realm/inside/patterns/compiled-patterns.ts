@@ -1,5 +1,6 @@
 // Keeps compiled patterns. A call pays for each of its patterns once, whether or not an earlier call has left it here.
-import { countSizeSteps, meter } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
+import { meter } from "../../metering/meter.ts";
 import { forgetCarriers, sourceOf } from "./carried-source.ts";
 import { unseen } from "./last-match.ts";
 import { Pattern } from "./pattern.ts";

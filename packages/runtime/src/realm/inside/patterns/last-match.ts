@@ -1,5 +1,6 @@
 // `RegExp.$1` and its like. They show only a service's matches, and not those with which Destiny does its own work.
-import { countSizeSteps, meter } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
+import { meter } from "../../metering/meter.ts";
 
 /** The static members of `RegExp` that show the last match, without their aliases. A group's index is its number. */
 const STATIC_MEMBERS = ["$&", "$1", "$2", "$3", "$4", "$5", "$6", "$7", "$8", "$9", "$+", "$`", "$'"];

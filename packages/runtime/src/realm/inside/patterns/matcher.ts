@@ -1,5 +1,5 @@
 // A backtracking matcher that counts its steps (ECMAScript, section 22.2.2).
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { ASCII, type CharacterSet, isOrdinary, splitsPair } from "./character-set.ts";
 import type { Instruction, Program } from "./program.ts";
 import type { Scan } from "./scan.ts";

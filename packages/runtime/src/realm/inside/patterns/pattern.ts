@@ -1,5 +1,5 @@
 // Runs a search in V8 where its cost is known in advance, and otherwise in the counting matcher.
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { carrierOf } from "./carried-source.ts";
 import { ASCII, splitsPair } from "./character-set.ts";
 import { noteMatch } from "./last-match.ts";

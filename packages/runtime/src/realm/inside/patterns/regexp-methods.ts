@@ -1,6 +1,6 @@
 // The methods of `RegExp.prototype`, with counted searches (ECMAScript, section 22.2.6). Most let V8's own method work
 // on a stand-in, whose `exec` counts.
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { STEPS } from "../prices/sizes.ts";
 import { compiled, isRegExp, patternOf } from "./compiled-patterns.ts";
 import { unseen } from "./last-match.ts";

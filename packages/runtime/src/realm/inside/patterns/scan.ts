@@ -1,5 +1,6 @@
 // Lets V8 find the places where a match can begin, by a short row of classes. Such a search never backtracks.
-import { countSizeSteps, meter } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
+import { meter } from "../../metering/meter.ts";
 import type { CharacterSet } from "./character-set.ts";
 import { ASCII } from "./character-set.ts";
 import { type CodePoints, classOf, difference, union } from "./code-points.ts";

@@ -1,5 +1,5 @@
 // The prices of replacements, and of `replace` and `split` with a plain text as the pattern.
-import { countSizeSteps } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
 import { numeric, printed } from "../prices/operators.ts";
 import { STEPS } from "../prices/sizes.ts";
 import { searchSteps } from "../prices/text-prices.ts";

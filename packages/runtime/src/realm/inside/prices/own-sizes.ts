@@ -2,7 +2,8 @@
 import { DEPTH_MAX } from "@destiny/core/service/values/checked-data";
 import { PLAIN_PROTOTYPES } from "@destiny/core/service/values/data-errors";
 import { WHY_NOT_CLONED } from "@destiny/core/service/values/object-symbols";
-import { countSizeSteps, OWN_MARGIN, STEPS_PER_UNIT, meter as sharedMeter } from "../../metering/meter.ts";
+import { countSizeSteps } from "../../metering/counting.ts";
+import { OWN_MARGIN, STEPS_PER_UNIT, meter as sharedMeter } from "../../metering/meter.ts";
 import { printed } from "./operators.ts";
 import { priced } from "./priced-functions.ts";
 import { lengthOf } from "./sizes.ts";

@@ -1,6 +1,7 @@
 // A size step stands for at most about 10 ns, and for at most 2.7 bytes that can stay in memory.
 import { isMap, isSet } from "node:util/types";
-import { countSteps, meter as sharedMeter } from "../../metering/meter.ts";
+import { countSteps } from "../../metering/counting.ts";
+import { meter as sharedMeter } from "../../metering/meter.ts";
 
 export type BuiltIn = (this: unknown, ...args: unknown[]) => unknown;
 /** Calls a built-in, and counts that call. */

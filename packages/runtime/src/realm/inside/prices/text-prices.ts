@@ -1,5 +1,6 @@
 import { convertAsUnicode14 } from "../../../determinism/portable/portable-text.ts";
-import { countSteps, meter } from "../../metering/meter.ts";
+import { countSteps } from "../../metering/counting.ts";
+import { meter } from "../../metering/meter.ts";
 import { digitSteps, wordSteps, wordsOf } from "./big-integers.ts";
 import { takeLastSpread } from "./iteration.ts";
 import { joined, noteSlice, read } from "./joined-texts.ts";
