@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { present } from "@destiny/core/kernel/invariant";
+import { invariant, present } from "@destiny/core/kernel/invariant";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -20,6 +20,7 @@ import type {
   ShareSigner,
 } from "@destiny/crypto/certificates/scheme";
 import { type Ed25519, openEd25519, type Signed } from "@destiny/crypto/signatures/ed25519";
+import { withPreparedKeys } from "@destiny/crypto/signatures/prepared-keys";
 import { nodePrimitives, sodiumPrimitives } from "@destiny/crypto/signatures/primitives";
 import { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
 import { openThreads } from "@destiny/node/host/setup/open-threads";
@@ -186,6 +187,23 @@ async function verifications(ed25519: Ed25519, keyIs: string): Promise<Row[]> {
   return rows;
 }
 
+/** The processor time of a verification when so many keys take turns: in their first four turns, and afterwards. */
+function manyKeys(keys: number): Row {
+  const ed25519 = openEd25519(withPreparedKeys(sodiumPrimitives() ?? nodePrimitives()));
+  const items = Array.from({ length: keys }, (): Signed => {
+    const { publicKey, sign } = ed25519.keyFromSeed(randomBytes(32));
+    const message = randomBytes(100);
+    return { publicKey, message, signature: sign(message) };
+  });
+  const microsOf = (turns: number): number => {
+    const before = process.cpuUsage();
+    for (let turn = 0; turn < turns; turn += 1) invariant(items.every(ed25519.verify), "good signatures");
+    const { user, system } = process.cpuUsage(before);
+    return Math.round((user + system) / (turns * keys));
+  };
+  return { keys, "first four uses": microsOf(4), "later uses": microsOf(Math.ceil(20_000 / keys)) };
+}
+
 function table(rows: readonly Row[]): string {
   const names = Object.keys(rows[0] ?? {});
   const line = (cells: readonly (string | number)[]): string => `| ${cells.join(" | ")} |`;
@@ -198,4 +216,5 @@ const signing = openShareSigner(backend, "multisig", `${"00".repeat(31)}05`);
 const share = await time(40, 1, async () => signing.signSync(randomBytes(64)));
 process.stdout.write(`BLS back end: ${backend.name}. One share: ${share} us.\n\n`);
 process.stdout.write(`${table(await certificates(backend))}\n\n${table(await signatures())}\n`);
+process.stdout.write(`\n${table([256, 2_000, 20_000].map(manyKeys))}\n`);
 await backend.close();

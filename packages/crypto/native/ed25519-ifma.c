@@ -123,6 +123,16 @@ static TARGET __attribute__((noinline)) void add_points(struct points *a, const 
   a->z = multiply(f, g);
 }
 
+static TARGET __attribute__((noinline)) void double_points(struct points *a) {
+  const numbers xx = multiply(a->x, a->x), yy = multiply(a->y, a->y), both = add(a->x, a->y);
+  const numbers h = add(xx, yy), e = subtract(h, multiply(both, both));
+  const numbers g = subtract(xx, yy), f = add(scale(multiply(a->z, a->z), 2), g);
+  a->x = multiply(e, f);
+  a->y = multiply(g, h);
+  a->t = multiply(e, h);
+  a->z = multiply(f, g);
+}
+
 /* Adds to each lane the one whose index differs in this bit. */
 INLINE void add_lanes(struct points *sum, numbers curve_2d, uint64_t bit) {
   const struct addends other = {
@@ -141,6 +151,7 @@ TARGET void ifma_sum(uint64_t result[3][4], const struct ifma_terms *terms, cons
   const lanes curve[4] = {none + curve_2d[0], none + curve_2d[1], none + curve_2d[2], none + curve_2d[3]};
   struct points sum = {.y = {{none + 1}}, .z = {{none + 1}}};
   for (size_t row = 0; row < IFMA_ROWS; row += 1) {
+    if (row > 0 && row < IFMA_COMB_ROWS) double_points(&sum);
     const lanes *words = (const lanes *)terms->words[row];
     const struct addends next = {load(words), load(words + 4), load(words + 8), scale(sum.z, 2 * FACTOR)};
     add_points(&sum, &next, terms->negative[row]);

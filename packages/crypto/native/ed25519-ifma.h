@@ -8,7 +8,7 @@
 #if defined(__x86_64__) && (defined(__clang__) || __GNUC__ >= 8) && !defined(_WIN32)
 #define IFMA_IS_BUILT
 
-enum { IFMA_LANES = 8, IFMA_ROWS = 12, IFMA_WORDS = 12 };
+enum { IFMA_LANES = 8, IFMA_ROWS = 13, IFMA_COMB_ROWS = 8, IFMA_WORDS = 12 };
 
 /* Points to be added, a column for each lane. A point is y + x, y - x and 2dxy: each times 2^256, below p, in four words. */
 struct ifma_terms {
@@ -20,7 +20,8 @@ struct ifma_terms {
 /* Whether this processor has the instructions. */
 bool ifma_is_available(void);
 
-/* X, Y and Z of the sum, each below 2^256 and not always below p. `curve_2d` is 2d times 2^256. */
+/* X, Y and Z of the sum, each below 2^256 and not always below p. The sum is doubled between the first IFMA_COMB_ROWS rows.
+   `curve_2d` is 2d times 2^256. */
 void ifma_sum(uint64_t result[3][4], const struct ifma_terms *terms, const uint64_t curve_2d[4]);
 
 #endif

@@ -1,5 +1,5 @@
-/* A table of multiples replaces all doublings, which are most of an ordinary verification. What is verified is public, so
-   time may depend on it. Coordinates and scalars are blst's 256-bit numbers in Montgomery form. */
+/* A table of multiples replaces all but seven doublings, which are most of an ordinary verification. What is verified is
+   public, so time may depend on it. Coordinates and scalars are blst's 256-bit numbers in Montgomery form. */
 #include "ed25519.h"
 
 #include <string.h>
@@ -8,8 +8,17 @@
 #include "ed25519-ifma.h"
 #include "vect.h"
 
-/* All keys share the table of the base, so it may be larger than theirs. */
-enum { KEY_BITS = ED25519_KEY_BITS, BASE_BITS = 8, DIGITS_MAX = 256 / KEY_BITS, MULTIPLES_MAX = 1 << (BASE_BITS - 1) };
+/* All keys share the table of the base, so it may be large: it has the multiples 1 to 128 for each byte of a scalar. */
+enum { SCALAR_BYTES = 32, BASE_MULTIPLES = 128 };
+
+/* A key's table has signed combs (Hamburg, "Fast and compact elliptic-curve cryptography", 3.3). An odd scalar is written with a
+   digit of 1 or -1 for each bit. A comb takes the same bit of four successive bytes, its teeth, and has a multiple for each
+   choice of their signs in which the last is positive. The key itself follows the combs, and corrects an even scalar. */
+enum { TEETH = 4, COMBS = SCALAR_BYTES / TEETH, COMB_MULTIPLES = 1 << (TEETH - 1), KEY_MULTIPLES = COMBS * COMB_MULTIPLES + 1 };
+
+/* A verification adds rows of a term for each comb: a row for each bit of a byte, with a doubling between them, then the
+   correction, and then the multiples of the base. */
+enum { COMB_ROWS = 8, CORRECTION_ROW = COMB_ROWS, BASE_ROW = CORRECTION_ROW + 1, ROWS = BASE_ROW + SCALAR_BYTES / COMBS };
 
 /* A modulus, with what Montgomery arithmetic needs of it: R is 2^256. */
 struct modulus {
@@ -31,6 +40,18 @@ struct multiple {
   vec256 product;    /* 2dxy */
 };
 
+_Static_assert(KEY_MULTIPLES * sizeof(struct multiple) == ED25519_TABLE_BYTES, "the size of a key's table");
+
+/* A point to add or to subtract; none if `multiple` is NULL. */
+struct term {
+  const struct multiple *multiple;
+  bool negative;
+};
+
+struct terms {
+  struct term rows[ROWS][COMBS];
+};
+
 static struct modulus field = {.value = {0xffffffffffffffed, 0xffffffffffffffff, 0xffffffffffffffff, 0x7fffffffffffffff}};
 static struct modulus order = {.value = {0x5812631a5cf5d3ed, 0x14def9dea2f79cd6, 0, 0x1000000000000000}};
 /* d of the curve, 2d, and a square root of -1. */
@@ -38,7 +59,7 @@ static vec256 curve_d, curve_2d, root;
 #ifdef ADX_IS_BUILT
 static bool has_adx;
 #endif
-static struct multiple base[256 / BASE_BITS * MULTIPLES_MAX];
+static struct multiple base[SCALAR_BYTES][BASE_MULTIPLES];
 
 static void multiply(vec256 result, const vec256 a, const vec256 b) {
   mul_mont_sparse_256(result, a, b, field.value, field.n0);
@@ -123,6 +144,31 @@ static void add_points(struct point *sum, const struct point *a, const struct po
   add_scaled(sum, a, two_z, &scaled);
 }
 
+/* RFC 8032, 5.1.4. */
+static void double_point(struct point *point) {
+  vec256 xx, yy, e, f, g, h;
+  multiply(xx, point->x, point->x);
+  multiply(yy, point->y, point->y);
+  add(e, point->x, point->y);
+  multiply(e, e, e);
+  multiply(f, point->z, point->z);
+  add(h, xx, yy);
+  subtract(e, h, e);
+  subtract(g, xx, yy);
+  add(f, f, f);
+  add(f, f, g);
+  multiply(point->x, e, f);
+  multiply(point->y, g, h);
+  multiply(point->t, e, h);
+  multiply(point->z, f, g);
+}
+
+static void negate(struct point *point) {
+  const vec256 zero = {0};
+  subtract(point->x, zero, point->x);
+  subtract(point->t, zero, point->t);
+}
+
 static void normalise(struct multiple *result, const struct point *point, const vec256 inverse) {
   vec256 x, y;
   multiply(x, point->x, inverse);
@@ -133,26 +179,45 @@ static void normalise(struct multiple *result, const struct point *point, const 
   multiply(result->product, result->product, curve_2d);
 }
 
-/* All multiples, with one inversion for each digit. */
-static void fill(struct multiple *table, const struct point *point, unsigned bits) {
-  struct point row[MULTIPLES_MAX];
-  vec256 before[MULTIPLES_MAX], inverse, single;
-  const size_t multiples = (size_t)1 << (bits - 1);
+/* With one inversion for all points, of which there may be as many as the base has for one byte. */
+static void normalise_all(struct multiple *table, const struct point *points, size_t count) {
+  vec256 before[BASE_MULTIPLES], inverse, single;
+  memcpy(before[0], points[0].z, sizeof(vec256));
+  for (size_t k = 1; k < count; k += 1) multiply(before[k], before[k - 1], points[k].z);
+  invert(inverse, before[count - 1]);
+  for (size_t k = count - 1; k > 0; k -= 1) {
+    multiply(single, inverse, before[k - 1]);
+    multiply(inverse, inverse, points[k].z);
+    normalise(&table[k], &points[k], single);
+  }
+  normalise(&table[0], &points[0], inverse);
+}
+
+static void fill_base(const struct point *point) {
+  struct point row[BASE_MULTIPLES];
   row[0] = *point;
-  for (size_t i = 0; i < 256 / bits; i += 1, table += multiples) {
-    memcpy(before[0], row[0].z, sizeof(vec256));
-    for (size_t k = 1; k < multiples; k += 1) {
-      add_points(&row[k], &row[k - 1], &row[0]);
-      multiply(before[k], before[k - 1], row[k].z);
-    }
-    invert(inverse, before[multiples - 1]);
-    for (size_t k = multiples; k-- > 0;) {
-      if (k == 0) memcpy(single, inverse, sizeof(single));
-      else multiply(single, inverse, before[k - 1]);
-      multiply(inverse, inverse, row[k].z);
-      normalise(&table[k], &row[k], single);
-    }
-    add_points(&row[0], &row[multiples - 1], &row[multiples - 1]);
+  for (size_t i = 0; i < SCALAR_BYTES; i += 1) {
+    for (size_t k = 1; k < BASE_MULTIPLES; k += 1) add_points(&row[k], &row[k - 1], &row[0]);
+    normalise_all(base[i], row, BASE_MULTIPLES);
+    row[0] = row[BASE_MULTIPLES - 1];
+    double_point(&row[0]);
+  }
+}
+
+/* Bit j of a multiple's index says that tooth j is positive. `point` is the first tooth, and becomes that of the next comb. */
+static void fill_comb(struct point comb[COMB_MULTIPLES], struct point *point) {
+  struct point teeth[TEETH];
+  for (size_t j = 0; j < TEETH; j += 1) {
+    teeth[j] = *point;
+    for (size_t bit = 0; bit < COMB_ROWS; bit += 1) double_point(point);
+  }
+  comb[0] = teeth[0];
+  for (size_t j = 1; j < TEETH - 1; j += 1) add_points(&comb[0], &comb[0], &teeth[j]);
+  negate(&comb[0]);
+  add_points(&comb[0], &comb[0], &teeth[TEETH - 1]);
+  for (size_t j = 0, known = 1; j < TEETH - 1; j += 1, known *= 2) {
+    double_point(&teeth[j]);
+    for (size_t k = 0; k < known; k += 1) add_points(&comb[known + k], &comb[k], &teeth[j]);
   }
 }
 
@@ -228,146 +293,166 @@ void ed25519_start(void) {
   memset(bytes, 0x66, sizeof(bytes));
   bytes[0] = 0x58; /* y = 4/5 */
   decode(&point, bytes);
-  fill(base, &point, BASE_BITS);
+  fill_base(&point);
 }
 
 bool ed25519_prepare(uint8_t table[ED25519_TABLE_BYTES], const uint8_t key[ED25519_KEY_BYTES]) {
-  struct point point;
-  const vec256 zero = {0};
+  struct point point, multiples[KEY_MULTIPLES];
   if (!decode(&point, key)) return false;
-  subtract(point.x, zero, point.x);
-  subtract(point.t, zero, point.t);
-  fill((struct multiple *)table, &point, KEY_BITS);
+  negate(&point);
+  multiples[KEY_MULTIPLES - 1] = point;
+  for (size_t i = 0; i < COMBS; i += 1) fill_comb(&multiples[i * COMB_MULTIPLES], &point);
+  normalise_all((struct multiple *)table, multiples, KEY_MULTIPLES);
   return true;
 }
 
-/* Digits from -2^(bits-1) to 2^(bits-1) - 1, the lowest first. */
-static void recode(int8_t digits[DIGITS_MAX], const vec256 scalar, unsigned bits) {
-  const int half = 1 << (bits - 1);
+/* With many keys in turns, their tables are in no cache: what is needed comes while other things are computed. */
+static struct term term_of(const struct multiple *multiple, bool negative) {
+#ifdef __GNUC__
+  __builtin_prefetch(multiple);
+  __builtin_prefetch((const uint8_t *)(multiple + 1) - 1);
+#endif
+  return (struct term){multiple, negative};
+}
+
+/* Each byte of a scalar below the order becomes a digit from -128 to 127. */
+static void note_base(struct terms *terms, const uint8_t scalar[SCALAR_BYTES]) {
   int carry = 0;
-  for (size_t i = 0; i < 256 / bits; i += 1) {
-    const int digit = (int)((scalar[i * bits / 64] >> (i * bits % 64)) & (2 * half - 1)) + carry;
-    carry = digit >= half;
-    digits[i] = (int8_t)(digit - 2 * half * carry);
+  for (size_t i = 0; i < SCALAR_BYTES; i += 1) {
+    const int value = scalar[i] + carry;
+    carry = value >= BASE_MULTIPLES;
+    const int size = carry ? 2 * BASE_MULTIPLES - value : value;
+    if (size > 0) terms->rows[BASE_ROW + i / COMBS][i % COMBS] = term_of(&base[i][size - 1], carry);
   }
 }
 
-static const struct multiple *find(const struct multiple *table, size_t i, int digit, unsigned bits) {
-  return &table[(i << (bits - 1)) + (size_t)(digit < 0 ? -digit : digit) - 1];
+/* Whether the digit of 2^bit in `scalar | 1` is 1, and not -1. */
+static bool is_positive(const vec256 scalar, size_t bit) {
+  return bit == 255 || ((scalar[(bit + 1) / 64] >> ((bit + 1) % 64)) & 1);
 }
 
-static void add_product(struct point *sum, const struct multiple *table, const int8_t digits[DIGITS_MAX], unsigned bits) {
-  const vec256 zero = {0};
-  for (size_t i = 0; i < 256 / bits; i += 1) {
-    if (digits[i] == 0) continue;
-    const struct multiple *positive = find(table, i, digits[i], bits);
-    if (digits[i] > 0) {
-      add_multiple(sum, positive);
-      continue;
+/* Adding the order would also make a scalar odd, but would change the product for a key with a part of small order. */
+static void note_key(struct terms *terms, const struct multiple *table, const vec256 scalar) {
+  for (size_t row = 0; row < COMB_ROWS; row += 1) {
+    for (size_t i = 0; i < COMBS; i += 1) {
+      size_t signs = 0;
+      for (size_t j = 0; j < TEETH; j += 1) signs |= (size_t)is_positive(scalar, (i * TEETH + j + 1) * COMB_ROWS - 1 - row) << j;
+      const bool negative = signs < COMB_MULTIPLES;
+      terms->rows[row][i] = term_of(&table[i * COMB_MULTIPLES + (negative ? ~signs : signs) % COMB_MULTIPLES], negative);
     }
-    struct multiple negative;
-    memcpy(negative.sum, positive->difference, sizeof(vec256));
-    memcpy(negative.difference, positive->sum, sizeof(vec256));
-    subtract(negative.product, zero, positive->product);
-    add_multiple(sum, &negative);
   }
+  if ((scalar[0] & 1) == 0) terms->rows[CORRECTION_ROW][0] = term_of(&table[KEY_MULTIPLES - 1], true);
+}
+
+static void add_term(struct point *sum, struct term term) {
+  const vec256 zero = {0};
+  struct multiple added = *term.multiple;
+  if (term.negative) {
+    memcpy(added.sum, term.multiple->difference, sizeof(vec256));
+    memcpy(added.difference, term.multiple->sum, sizeof(vec256));
+    subtract(added.product, zero, term.multiple->product);
+  }
+  add_multiple(sum, &added);
 }
 
 #ifdef ADX_IS_BUILT
-/* Like add_product, without Montgomery's form. A multiple in that form is the same point with Z = 38, and the sum may have any scale. */
-static void add_product_adx(struct point *sum, const struct multiple *table, const int8_t digits[DIGITS_MAX], unsigned bits) {
-  for (size_t i = 0; i < 256 / bits; i += 1) {
-    if (digits[i] == 0) continue;
-    const struct multiple *b = find(table, i, digits[i], bits);
-    const bool negative = digits[i] < 0;
-    vec256 low, high, cross, two_z, e, h, sides[2];
-    adx_subtract(low, sum->y, sum->x);
-    adx_add(high, sum->y, sum->x);
-    adx_multiply(cross, sum->t, b->product);
-    adx_multiply(low, low, negative ? b->sum : b->difference);
-    adx_multiply(high, high, negative ? b->difference : b->sum);
-    adx_scale(two_z, sum->z, 2 * 38);
-    adx_subtract(sides[negative], two_z, cross);
-    adx_add(sides[!negative], two_z, cross);
-    adx_subtract(e, high, low);
-    adx_add(h, high, low);
-    adx_multiply(sum->x, e, sides[0]);
-    adx_multiply(sum->y, sides[1], h);
-    adx_multiply(sum->t, e, h);
-    adx_multiply(sum->z, sides[0], sides[1]);
-  }
+/* Like add_term, without Montgomery's form. A multiple in that form is the same point with Z = 38, and the sum may have any scale. */
+static void add_term_adx(struct point *sum, struct term term) {
+  const struct multiple *b = term.multiple;
+  const bool negative = term.negative;
+  vec256 low, high, cross, two_z, e, h, sides[2];
+  adx_subtract(low, sum->y, sum->x);
+  adx_add(high, sum->y, sum->x);
+  adx_multiply(cross, sum->t, b->product);
+  adx_multiply(low, low, negative ? b->sum : b->difference);
+  adx_multiply(high, high, negative ? b->difference : b->sum);
+  adx_scale(two_z, sum->z, 2 * 38);
+  adx_subtract(sides[negative], two_z, cross);
+  adx_add(sides[!negative], two_z, cross);
+  adx_subtract(e, high, low);
+  adx_add(h, high, low);
+  adx_multiply(sum->x, e, sides[0]);
+  adx_multiply(sum->y, sides[1], h);
+  adx_multiply(sum->t, e, h);
+  adx_multiply(sum->z, sides[0], sides[1]);
+}
+
+/* Like double_point. */
+static void double_point_adx(struct point *point) {
+  vec256 xx, yy, e, f, g, h;
+  adx_multiply(xx, point->x, point->x);
+  adx_multiply(yy, point->y, point->y);
+  adx_add(e, point->x, point->y);
+  adx_multiply(e, e, e);
+  adx_multiply(f, point->z, point->z);
+  adx_add(h, xx, yy);
+  adx_subtract(e, h, e);
+  adx_subtract(g, xx, yy);
+  adx_add(f, f, f);
+  adx_add(f, f, g);
+  adx_multiply(point->x, e, f);
+  adx_multiply(point->y, g, h);
+  adx_multiply(point->t, e, h);
+  adx_multiply(point->z, f, g);
 }
 #endif
 
-#ifdef IFMA_IS_BUILT
-_Static_assert(256 / BASE_BITS + 256 / KEY_BITS == IFMA_ROWS * IFMA_LANES, "a term for each digit");
-
-/* Notes what add_product would add, as the terms from `first` on. */
-static void note_product(struct ifma_terms *terms, size_t first, const struct multiple *table, const int8_t digits[DIGITS_MAX],
-                         unsigned bits) {
-  const struct multiple neutral = {.sum = {field.one[0]}, .difference = {field.one[0]}}; /* R is 38. */
-  for (size_t i = 0; i < 256 / bits; i += 1) {
-    const size_t row = (first + i) / IFMA_LANES, lane = (first + i) % IFMA_LANES;
-    const struct multiple *term = digits[i] == 0 ? &neutral : find(table, i, digits[i], bits);
-    terms->negative[row] |= (digits[i] < 0) << lane;
-    for (size_t word = 0; word < 4; word += 1) {
-      terms->words[row][word][lane] = term->sum[word];
-      terms->words[row][4 + word][lane] = term->difference[word];
-      terms->words[row][8 + word][lane] = term->product[word];
+static void sum_rows(struct point *sum, const struct terms *terms, void (*add_one)(struct point *, struct term),
+                     void (*double_sum)(struct point *)) {
+  memcpy(sum->y, field.one, sizeof(vec256));
+  memcpy(sum->z, field.one, sizeof(vec256));
+  for (size_t row = 0; row < ROWS; row += 1) {
+    if (row > 0 && row < COMB_ROWS) double_sum(sum);
+    for (size_t i = 0; i < COMBS; i += 1) {
+      if (terms->rows[row][i].multiple != NULL) add_one(sum, terms->rows[row][i]);
     }
   }
 }
+
+#ifdef IFMA_IS_BUILT
+_Static_assert((int)ROWS == IFMA_ROWS && (int)COMB_ROWS == IFMA_COMB_ROWS && (int)COMBS == IFMA_LANES, "a lane for each comb");
+
+/* Like sum_rows, but leaves T out. */
+static void sum_rows_ifma(struct point *sum, const struct terms *terms) {
+  const struct multiple neutral = {.sum = {field.one[0]}, .difference = {field.one[0]}}; /* R is 38. */
+  struct ifma_terms lanes;
+  uint64_t result[3][4], two_d[4];
+  for (size_t row = 0; row < ROWS; row += 1) {
+    lanes.negative[row] = 0;
+    for (size_t i = 0; i < COMBS; i += 1) {
+      const struct term term = terms->rows[row][i];
+      const struct multiple *multiple = term.multiple == NULL ? &neutral : term.multiple;
+      lanes.negative[row] |= term.negative << i;
+      for (size_t word = 0; word < 4; word += 1) {
+        lanes.words[row][word][i] = multiple->sum[word];
+        lanes.words[row][4 + word][i] = multiple->difference[word];
+        lanes.words[row][8 + word][i] = multiple->product[word];
+      }
+    }
+  }
+  memcpy(two_d, curve_2d, sizeof(two_d));
+  ifma_sum(result, &lanes, two_d);
+  limb_t *const coordinates[3] = {sum->x, sum->y, sum->z};
+  for (size_t i = 0; i < 3; i += 1) memcpy(coordinates[i], result[i], sizeof(vec256));
+}
 #endif
 
-/* X, Y and Z of one multiple of the base plus one of the key. */
-static void add_products(struct point *sum, const int8_t base_digits[DIGITS_MAX], const struct multiple *of_key,
-                         const int8_t key_digits[DIGITS_MAX], bool may_vectorise) {
+/* X, Y and Z of the sum of the terms, which may exceed p. `sum` must be all zeros. */
+static void sum_terms(struct point *sum, const struct terms *terms, bool may_vectorise) {
 #ifdef IFMA_IS_BUILT
   if (may_vectorise && ifma_is_available()) {
-    struct ifma_terms terms;
-    uint64_t result[3][4], two_d[4];
-    memset(terms.negative, 0, sizeof(terms.negative));
-    memcpy(two_d, curve_2d, sizeof(two_d));
-    note_product(&terms, 0, base, base_digits, BASE_BITS);
-    note_product(&terms, 256 / BASE_BITS, of_key, key_digits, KEY_BITS);
-    ifma_sum(result, &terms, two_d);
-    limb_t *const coordinates[3] = {sum->x, sum->y, sum->z};
-    for (size_t i = 0; i < 3; i += 1) {
-      memcpy(coordinates[i], result[i], sizeof(vec256));
-      multiply(coordinates[i], coordinates[i], field.one); /* Brings it below p. */
-    }
+    sum_rows_ifma(sum, terms);
+    return;
+  }
+#endif
+#ifdef ADX_IS_BUILT
+  if (may_vectorise && has_adx) {
+    sum_rows(sum, terms, add_term_adx, double_point_adx);
     return;
   }
 #endif
   (void)may_vectorise;
-  memset(sum, 0, sizeof(*sum));
-  memcpy(sum->y, field.one, sizeof(vec256));
-  memcpy(sum->z, field.one, sizeof(vec256));
-#ifdef ADX_IS_BUILT
-  if (may_vectorise && has_adx) {
-    add_product_adx(sum, base, base_digits, BASE_BITS);
-    add_product_adx(sum, of_key, key_digits, KEY_BITS);
-    limb_t *const coordinates[3] = {sum->x, sum->y, sum->z};
-    for (size_t i = 0; i < 3; i += 1) multiply(coordinates[i], coordinates[i], field.one); /* Brings it below p. */
-    return;
-  }
-#endif
-  add_product(sum, base, base_digits, BASE_BITS);
-  add_product(sum, of_key, key_digits, KEY_BITS);
-}
-
-/* With many keys in turns, their tables are in no cache: what is needed comes while other things are computed. */
-static void fetch(const struct multiple *table, const int8_t digits[DIGITS_MAX], unsigned bits) {
-#ifdef __GNUC__
-  for (size_t i = 0; i < 256 / bits; i += 1) {
-    if (digits[i] == 0) continue;
-    const uint8_t *bytes = (const uint8_t *)find(table, i, digits[i], bits);
-    __builtin_prefetch(bytes);
-    __builtin_prefetch(bytes + sizeof(struct multiple) - 1);
-  }
-#else
-  (void)table, (void)digits, (void)bits;
-#endif
+  sum_rows(sum, terms, add_term, double_point);
 }
 
 /* 512 bits modulo the order: high·2^256 + low. */
@@ -382,18 +467,17 @@ static void reduce(vec256 result, const uint8_t hash[ED25519_HASH_BYTES]) {
 
 bool ed25519_verify(const uint8_t table[ED25519_TABLE_BYTES], const uint8_t hash[ED25519_HASH_BYTES],
                     const uint8_t signature[ED25519_SIGNATURE_BYTES], bool may_vectorise) {
-  const struct multiple *of_key = (const struct multiple *)table;
-  int8_t base_digits[DIGITS_MAX], key_digits[DIGITS_MAX];
-  struct point sum;
+  struct terms terms = {0};
+  struct point sum = {0};
   vec256 scalar, inverse, x, y, expected;
   load(scalar, signature + 32);
   if (!below(scalar, order.value)) return false;
-  recode(base_digits, scalar, BASE_BITS);
-  fetch(base, base_digits, BASE_BITS);
+  note_base(&terms, signature + 32);
   reduce(scalar, hash);
-  recode(key_digits, scalar, KEY_BITS);
-  fetch(of_key, key_digits, KEY_BITS);
-  add_products(&sum, base_digits, of_key, key_digits, may_vectorise);
+  note_key(&terms, (const struct multiple *)table, scalar);
+  sum_terms(&sum, &terms, may_vectorise);
+  limb_t *const coordinates[3] = {sum.x, sum.y, sum.z};
+  for (size_t i = 0; i < 3; i += 1) multiply(coordinates[i], coordinates[i], field.one); /* Brings it below p. */
   invert(inverse, sum.z);
   multiply(x, sum.x, inverse);
   multiply(y, sum.y, inverse);

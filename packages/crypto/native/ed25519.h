@@ -10,9 +10,8 @@ enum {
   ED25519_KEY_BYTES = 32,
   ED25519_SIGNATURE_BYTES = 64,
   ED25519_HASH_BYTES = 64,
-  /* A digit of b bits costs an addition, and has 2^(b-1) multiples of 96 bytes in the table: 48 KiB for 4 bits. */
-  ED25519_KEY_BITS = 4,
-  ED25519_TABLE_BYTES = 256 / ED25519_KEY_BITS * (1 << (ED25519_KEY_BITS - 1)) * 96,
+  /* 65 multiples of the key, of 96 bytes each. */
+  ED25519_TABLE_BYTES = 65 * 96,
 };
 
 /* Computes what all keys share. Once, before all else. */

@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import { ed25519 as noble } from "@noble/curves/ed25519.js";
 import * as fc from "fast-check";
 import { describe, expect, test } from "vitest";
+import { loadAddon } from "../native-addon.ts";
 import { isSoundPoint, openEd25519 } from "./ed25519.ts";
 import { withPreparedKeys } from "./prepared-keys.ts";
 import { nodePrimitives, type Primitives, sodiumPrimitives } from "./primitives.ts";
@@ -139,3 +140,23 @@ describe.each(libraries)("%s", (_, primitives) => {
     expect(new Set(outcomes).size).toBe(2);
   });
 });
+
+test.skipIf(loadAddon() instanceof Error).each([true, false])(
+  "a key's table, vectors %s: scalars of extreme digits, under a key with a part of small order",
+  (vectors) => {
+    let h = 0n;
+    const sha512 = (digest: Uint8Array): void => digest.fill(0).set(little(h));
+    const { verify } = withPreparedKeys({ ...nodePrimitives(), sha512 }, { vectors });
+    const key = noble.Point.BASE.multiply(7n).add(noble.Point.fromBytes(little(order8)));
+    for (let use = 0; use < 3; use += 1) verify(key.toBytes(), message, new Uint8Array(64));
+    const repeated = ["7f", "80", "ff"].map((byte) => BigInt(`0x${byte.repeat(31)}`));
+    for (const scalar of [0n, 1n, 2n, 2n ** 252n, ORDER - 2n, ORDER - 1n, ...repeated]) {
+      const nonce = noble.Point.BASE.multiplyUnsafe(scalar).subtract(key.multiplyUnsafe(scalar));
+      const signature = Buffer.concat([nonce.toBytes(), little(scalar)]);
+      h = scalar;
+      expect(verify(key.toBytes(), message, signature)).toBe(true);
+      h = scalar + 1n;
+      expect(verify(key.toBytes(), message, signature)).toBe(false);
+    }
+  },
+);

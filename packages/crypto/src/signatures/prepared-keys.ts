@@ -16,17 +16,23 @@ interface PreparedKey {
   used: boolean;
 }
 
-/** A key gets a table at its eighth use: building a table costs as much as seven verifications save. */
-const USES_BEFORE_TABLE = 8;
-/** Maximum number of keys whose uses are counted. At this limit all counts are reset. */
-const COUNTED_KEYS_MAX = 4_096;
-/**
- * The maximum number of tables, of 48 KiB each. Further keys are verified without a table until tables are
- * evicted.
- */
-const TABLES_MAX = 512;
-/** Number of verifications between two evictions of unused tables. */
-const VERIFICATIONS_PER_EVICTION = 65_536;
+/** A key gets a table at its fourth use: building a table costs as much as two or three verifications save. */
+const USES_BEFORE_TABLE = 4;
+
+/** The bounds of the memory that one thread uses for keys. */
+interface KeyLimits {
+  /**
+   * The most tables, of 6 KiB each. Further keys are verified without a table: a new key never displaces a table that
+   * is in use.
+   */
+  readonly tablesMax: number;
+  /** The most keys without a table whose uses are counted. At this limit all counts are reset. */
+  readonly countedKeysMax: number;
+  /** The verifications between two evictions of unused tables. Each of `tablesMax` users has a dozen of them. */
+  readonly verificationsPerEviction: number;
+}
+
+const LIMITS: KeyLimits = { tablesMax: 20_480, countedKeysMax: 65_536, verificationsPerEviction: 262_144 };
 const POINT_BYTES = 32;
 /**
  * The longest message that is verified with a key's table. The messages that replicas and clients sign are
@@ -41,12 +47,12 @@ const MESSAGE_BYTES_MAX = 448;
  */
 export function withPreparedKeys(
   primitives: Primitives,
-  options: { readonly vectors: boolean } = { vectors: true },
+  { vectors = true, limits = LIMITS }: { readonly vectors?: boolean; readonly limits?: KeyLimits } = {},
 ): Primitives {
   const addon = loadAddon<Addon>();
   if (addon instanceof Error) return primitives;
-  const keys = new PreparedKeys(addon);
-  const verifyPrepared = options.vectors ? addon.verifyPrepared : addon.verifyPreparedScalar;
+  const keys = new PreparedKeys(addon, limits);
+  const verifyPrepared = vectors ? addon.verifyPrepared : addon.verifyPreparedScalar;
   // These buffers are reused for every signature, because allocating them would cost a fifth of a
   // verification.
   const hashed = new Uint8Array(2 * POINT_BYTES + MESSAGE_BYTES_MAX);
@@ -69,18 +75,20 @@ export function withPreparedKeys(
 
 class PreparedKeys {
   readonly #addon: Addon;
+  readonly #limits: KeyLimits;
   readonly #preparedKeys = new Map<string, PreparedKey>();
   readonly #useCounts = new Map<string, number>();
   #verificationCount = 0;
 
-  constructor(addon: Addon) {
+  constructor(addon: Addon, limits: KeyLimits) {
+    this.#limits = limits;
     this.#addon = addon;
   }
 
   /** The key's table, if it has one. */
   find(publicKey: Uint8Array): Uint8Array | undefined {
     this.#verificationCount += 1;
-    if (this.#verificationCount % VERIFICATIONS_PER_EVICTION === 0) this.#dropUnused();
+    if (this.#verificationCount % this.#limits.verificationsPerEviction === 0) this.#dropUnused();
     const name = toDigest(publicKey);
     const known = this.#preparedKeys.get(name) ?? this.#prepare(name, publicKey);
     if (known !== undefined) known.used = true;
@@ -88,8 +96,8 @@ class PreparedKeys {
   }
 
   #prepare(name: string, publicKey: Uint8Array): PreparedKey | undefined {
-    if (this.#preparedKeys.size >= TABLES_MAX) return undefined;
-    if (this.#useCounts.size >= COUNTED_KEYS_MAX) this.#useCounts.clear();
+    if (this.#preparedKeys.size >= this.#limits.tablesMax) return undefined;
+    if (this.#useCounts.size >= this.#limits.countedKeysMax) this.#useCounts.clear();
     const uses = (this.#useCounts.get(name) ?? 0) + 1;
     this.#useCounts.set(name, uses);
     const table = uses < USES_BEFORE_TABLE ? undefined : this.#addon.prepareKey(publicKey);
