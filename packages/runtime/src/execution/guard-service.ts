@@ -55,7 +55,7 @@ export function guardService(
     (method: "apply" | "query"): Service["apply"] =>
     (body, invocation) => {
       const usage = invocation?.work?.usage;
-      const start = clock();
+      const start = usage === undefined ? 0 : clock();
       repeatThrough(invocation);
       try {
         return runGuarded(invocation, (own) => service[method](body, own));

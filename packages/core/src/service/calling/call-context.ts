@@ -1,4 +1,3 @@
-import type { Digest } from "../../kernel/ids.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
 import { readersOf } from "../interface/event-readers.ts";
@@ -10,7 +9,7 @@ import { applyToCopy } from "../values/constraints/direct-checks.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countSize } from "../values/function-guard.ts";
-import { pooledJsonOf } from "../values/json-writer.ts";
+import { countedJsonOf } from "../values/json-writer.ts";
 import { copyData, encodeWrapped, readData } from "../values/plain-data.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
@@ -18,6 +17,7 @@ import { agreedRandom } from "./agreed-random.ts";
 import { eraseReference } from "./attachment.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
+import { risingIdOf } from "./rising-id.ts";
 import { requireRole } from "./roles.ts";
 import { Cancellations, ID_PREFIX } from "./scheduled-ids.ts";
 import { notedOutput } from "./unchecked-labels.ts";
@@ -44,11 +44,6 @@ export interface Declarations {
 /** The latest time that a `Date` can hold. */
 const TIME_MAX = 8_640_000_000_000_000;
 const NO_KEY = new Uint8Array(0);
-const DIGITS = "0123456789abcdefghijklmnopqrstuv";
-const TIME_DIGITS = 10;
-/** 160 bits. A client chooses its requests, and needs 2^80 trials even for two of its own that agree in these. */
-const ID_DIGITS = 32;
-const UNITS = Array.from({ length: TIME_DIGITS + ID_DIGITS }, () => 0);
 
 /**
  * Thrown when a context is used after its call has ended. It extends `StateOutsideCommandError`, because a
@@ -139,13 +134,9 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
       const invocation = this.#invocationFor("emit");
       const readers = readersOf(options, this.#declaredRoles, invocation);
       const { events, taggedVersion, oldestReader } = this.#declarationsFor("emit");
-      const json = pooledJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
-      invocation.emit({
-        type,
-        key: NO_KEY,
-        data: withOldestReader(notedOutput(json), oldestReader?.(type)),
-        ...(readers && { readers }),
-      });
+      const json = countedJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
+      const event = { type, key: NO_KEY, data: withOldestReader(notedOutput(json), oldestReader?.(type)) };
+      invocation.emit(readers === undefined ? event : { ...event, readers });
     };
   }
 
@@ -213,17 +204,6 @@ export class ErasingContext extends CallContext {
 }
 
 freezeClass(ErasingContext);
-
-/** The time and the first bits of a call's id, in base 32. */
-function risingIdOf(now: number, id: Digest): string {
-  for (let at = TIME_DIGITS - 1, rest = now; at >= 0; at -= 1, rest = Math.floor(rest / 32))
-    UNITS[at] = DIGITS.charCodeAt(rest & 31);
-  for (let at = 0, bit = 0; at < ID_DIGITS; at += 1, bit += 5) {
-    const twoBytes = (id.charCodeAt(bit >> 3) << 8) | id.charCodeAt((bit >> 3) + 1);
-    UNITS[TIME_DIGITS + at] = DIGITS.charCodeAt((twoBytes >> (11 - (bit & 7))) & 31);
-  }
-  return String.fromCharCode.apply(null, UNITS);
-}
 
 function eventData(events: Declarations["events"], type: string, data: unknown): CheckedData {
   if (typeof type === "string") countSize(SIZE_STEPS.character * type.length);

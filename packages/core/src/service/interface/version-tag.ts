@@ -67,7 +67,7 @@ export function withOldestReader(data: Uint8Array, version: string | undefined):
 
 /** The version in that second tag; undefined if there is none. */
 export function oldestReaderOf(data: Uint8Array): string | undefined {
-  const start = data.findIndex((byte) => !DIGITS.includes(byte));
+  const start = data.findIndex((byte) => !isDigit(byte));
   return start > 0 ? versionOf(data.subarray(0, start)) : undefined;
 }
 
@@ -78,6 +78,11 @@ export function withoutVersion(bytes: Uint8Array): Uint8Array {
 
 function endOfJson(bytes: Uint8Array): number {
   let end = bytes.length;
-  while (end > 0 && DIGITS.includes(bytes[end - 1] as number)) end -= 1;
+  while (end > 0 && isDigit(bytes[end - 1] as number)) end -= 1;
   return end;
+}
+
+/** Whether the byte is one of {@link DIGITS}. */
+function isDigit(byte: number): boolean {
+  return byte === 0x20 || byte === 0x09 || byte === 0x0a || byte === 0x0d;
 }

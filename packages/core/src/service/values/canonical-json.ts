@@ -70,13 +70,18 @@ function isCanonical(value: unknown, depth: number): value is Json {
   if (typeof value === "number") return Number.isFinite(value);
   if (typeof value !== "object" || value === null) return true;
   if (depth >= DEPTH_MAX) return false;
-  if (Array.isArray(value)) return value.every((item) => isCanonical(item, depth + 1));
+  if (Array.isArray(value)) return areCanonical(value, depth + 1);
   let last = "";
   for (const key in value) {
     if (key < last || key === "__proto__" || !isWellFormed(key)) return false;
     if (!isCanonical((value as Record<string, unknown>)[key], depth + 1)) return false;
     last = key;
   }
+  return true;
+}
+
+function areCanonical(items: readonly unknown[], depth: number): boolean {
+  for (const item of items) if (!isCanonical(item, depth)) return false;
   return true;
 }
 

@@ -24,13 +24,22 @@ export interface RecentCall extends ObservedCall {
   readonly at: number | null;
 }
 
+/** A {@link RecentCall} with the lengths of its bytes, because making views takes longer than copying. */
+interface KeptCall extends Omit<RecentCall, "operation" | "outcome" | "output"> {
+  readonly start: number;
+  readonly outputBytes: number;
+  readonly operationBytes: number;
+  /** The length of the result, or the outcome of a failed call. */
+  readonly result: number | Outcome;
+}
+
 const ROOM = CALL_LIMITS.bytesMax + 1;
 
 /** The latest calls. Adding one mostly copies bytes: JSON and stacks are decoded when somebody looks. */
 export class RecentCalls {
   readonly #bytes = Buffer.alloc(2 * CALL_LIMITS.kept * 3 * ROOM);
   /** Two rings: even places for calls that have returned, and odd ones for failed calls. */
-  readonly #calls: (RecentCall | undefined)[] = Array.from({ length: 2 * CALL_LIMITS.kept });
+  readonly #calls: (KeptCall | undefined)[] = Array.from({ length: 2 * CALL_LIMITS.kept });
   #returned = 0;
   #failed = 0;
 
@@ -46,9 +55,10 @@ export class RecentCalls {
       !outcome.ok && isHeavy(error) ? Buffer.from(reportText(describeError(error))).toString() : undefined;
     this.#calls[place] = {
       number: this.#returned + this.#failed,
-      output: this.#bytes.subarray(start, start + this.#bytes.write(output, start, ROOM)),
-      operation: this.#copy(operation, start + ROOM),
-      outcome: outcome.ok ? { ok: true, result: this.#copy(outcome.result, start + 2 * ROOM) } : outcome,
+      start,
+      outputBytes: output === "" ? 0 : this.#bytes.write(output, start, ROOM),
+      operationBytes: this.#copy(operation, start + ROOM),
+      result: outcome.ok ? this.#copy(outcome.result, start + 2 * ROOM) : outcome,
       occasion,
       error: errorText === undefined ? error : null,
       errorText,
@@ -59,12 +69,26 @@ export class RecentCalls {
 
   /** The newest call first. The arrays are valid until the next call is added. */
   list(): RecentCall[] {
-    return this.#calls.filter((call) => call !== undefined).sort((a, b) => b.number - a.number);
+    return this.#calls
+      .filter((call) => call !== undefined)
+      .sort((a, b) => b.number - a.number)
+      .map((call) => this.#withViews(call));
   }
 
-  #copy(bytes: Uint8Array, start: number): Uint8Array {
+  #withViews({ start, outputBytes, operationBytes, result, ...call }: KeptCall): RecentCall {
+    const view = (from: number, length: number): Uint8Array => this.#bytes.subarray(from, from + length);
+    return {
+      ...call,
+      output: view(start, outputBytes),
+      operation: view(start + ROOM, operationBytes),
+      outcome: typeof result === "number" ? { ok: true, result: view(start + 2 * ROOM, result) } : result,
+    };
+  }
+
+  /** Returns the number of kept bytes. */
+  #copy(bytes: Uint8Array, start: number): number {
     const kept = bytes.length > ROOM ? bytes.subarray(0, ROOM) : bytes;
     this.#bytes.set(kept, start);
-    return this.#bytes.subarray(start, start + kept.length);
+    return kept.length;
   }
 }

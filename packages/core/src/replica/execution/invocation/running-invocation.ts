@@ -1,4 +1,4 @@
-import { COUNTER_MAX, type Digest } from "../../../kernel/ids.ts";
+import { COUNTER_MAX, DIGEST_BYTES, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { versionLevelOf } from "../../../parameters.ts";
 import { checkReaders, textsOfReader } from "../../../service/interface/event-readers.ts";
@@ -13,7 +13,7 @@ import { WORK, type WorkMeter } from "../../../service/values/work.ts";
 import type { Attachment } from "../../../wire/attachments.ts";
 import type { Outcome } from "../../../wire/clients/reply.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
-import { encodeUtf8 } from "../../../wire/utf8.ts";
+import { encodeUtf8, isWellFormed } from "../../../wire/utf8.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { AttachmentChanges } from "./attachment-changes.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
@@ -21,7 +21,12 @@ import { type InvocationOptions, NO_TIME, type Occasion } from "./occasion.ts";
 import { ScheduleChanges } from "./schedule-changes.ts";
 import { Surroundings } from "./surroundings.ts";
 
+const NO_KEY = new Uint8Array(0);
 const ID_PREFIX = encodeUtf8("destiny operation id");
+/** What is hashed for an id: the prefix, the origin and the operation's index. Only the last two change. */
+const ID_INPUT = new Uint8Array(ID_PREFIX.length + DIGEST_BYTES + 4);
+ID_INPUT.set(ID_PREFIX);
+const ID_FIELDS = ID_INPUT.subarray(ID_PREFIX.length);
 const SEED_PREFIX = encodeUtf8("destiny operation seed");
 /** The error is created once and reused, because capturing a stack trace costs more than most commands. */
 const TIME_NEEDED = new TimeNeeded("the replicas must first agree on the time");
@@ -181,8 +186,8 @@ export class RunningInvocation implements Invocation {
 
   id(): Digest {
     const origin = this.#around.occasion.origin ?? this.#postpone();
-    const out = Writer.pooled(64).raw(ID_PREFIX).digest(origin).u32(this.#operationIndex);
-    return this.#around.settings.hash(out.finish());
+    new Writer(ID_FIELDS).digest(origin).u32(this.#operationIndex);
+    return this.#around.settings.hash(ID_INPUT);
   }
 
   seed(): Digest {
@@ -214,7 +219,7 @@ export class RunningInvocation implements Invocation {
     const { type, key, data, readers: named } = event;
     const { eventsMax, eventTypeLengthMax } = INVOCATION_LIMITS;
     if (!this.#isInCommand) throw new Error("only a command can emit events, and a query cannot");
-    if (typeof type !== "string" || type.length > eventTypeLengthMax || /\p{Surrogate}/u.test(type))
+    if (typeof type !== "string" || type.length > eventTypeLengthMax || !isWellFormed(type))
       throw new Error(`the type of an event must be a text of at most ${eventTypeLengthMax} characters`);
     if (!(key instanceof Uint8Array && data instanceof Uint8Array))
       throw new Error("the key and the data of an event must be Uint8Arrays");
@@ -231,7 +236,12 @@ export class RunningInvocation implements Invocation {
 
     this.work.units += WORK.event + (bytes - this.#eventBytes) / WORK.storedBytesPerUnit;
     this.#eventBytes = bytes;
-    this.#events.push({ type, key: new Uint8Array(key), data: lastingDataOf(event), readers });
+    this.#events.push({
+      type,
+      key: key.length === 0 ? NO_KEY : new Uint8Array(key),
+      data: lastingDataOf(event),
+      readers,
+    });
   }
 
   schedule(at: number, command: Uint8Array): number {

@@ -20,7 +20,8 @@ export function noteMatch(found: RegExpExecArray): void {
 export function forgetLastMatch(): void {
   last = NO_MATCH;
   input = "";
-  /^/.test("");
+  // Instrumented code never sees V8's own record.
+  if (!meter.isInstrumented) /^/.test("");
 }
 
 function partOf(name: string): string | undefined {
