@@ -1,8 +1,10 @@
 // The executor, the realm, the collections, the tree and the checkpoints of one replica of four, wired as a replica
 // wires them. There is no agreement, no log and no signature.
+
 import { findProtocol } from "@destiny/core/catalogue";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { newClusterParameters } from "@destiny/core/parameters";
 import { CheckpointWork } from "@destiny/core/replica/checkpoints/checkpoint-work";
 import { TreeForm } from "@destiny/core/replica/checkpoints/forms/tree-form";
@@ -70,7 +72,7 @@ export class StateMachine {
     this.#state.turns.allowanceOf = () => Number.POSITIVE_INFINITY;
     this.#nodes = new HotNodes(hash, store);
     this.#form = new TreeForm(this.#nodes, this.#state);
-    this.#work = new CheckpointWork(parameters.checkpointBytes, this.#state.quota);
+    this.#work = new CheckpointWork(parameters.checkpointBytes, this.#state.quota, rulesOf(parameters));
   }
 
   /** Executes the batch in the next slot, and takes a checkpoint if one is due. */

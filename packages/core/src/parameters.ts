@@ -32,8 +32,8 @@ export interface Parameters {
    * A checkpoint comes before the end of the period once batches of this total size have executed since the
    * last checkpoint. A command counts as at least 512 bytes, and a background step as 4 MiB. A
    * checkpoint also comes after a sixteenth as many [units of work](limits.md#work).
-   * The bytes count once for each 128 MiB of state, at least once and at most four times. If
-   * absent, only slots count.
+   * Both limits count once for each 128 MiB of state, at least once and at most eight times. At feature
+   * level 9 only the bytes do, and at most four times. If absent, only slots count.
    */
   readonly checkpointBytes?: number | undefined;
   /** The maximum number of entries in one value of the O-instance (`B_O` of dqbft.md). */

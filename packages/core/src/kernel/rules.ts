@@ -43,6 +43,8 @@ const FIRST_LEVEL = {
    * service with sealed attachments states its kind. This follows the level of the version.
    */
   guardedCalls: 10,
+  /** The distance between checkpoints grows with the state up to 1 GiB, also where units of work set the distance. */
+  distantCheckpoints: 10,
 } as const;
 
 /**

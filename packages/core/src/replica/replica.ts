@@ -9,6 +9,7 @@ import {
   type TimerId,
 } from "../kernel/ids.ts";
 import { Misbehaviour } from "../kernel/misbehaviour.ts";
+import { rulesOf } from "../kernel/rules.ts";
 import type { Orderer } from "../ordering/orderer.ts";
 import type { Check } from "../wire/check.ts";
 import type { Inquiry } from "../wire/clients/client-protocol.ts";
@@ -156,7 +157,11 @@ export class Replica {
     this.time = state.time;
     this.attachments = attachmentsOf(state, queries, clock);
     this.#readmission = createReadmission(context, state);
-    this.#work = new CheckpointWork(context.parameters.checkpointBytes, state.quota);
+    this.#work = new CheckpointWork(
+      context.parameters.checkpointBytes,
+      state.quota,
+      rulesOf(context.parameters),
+    );
     this.#epochs = createEpochs(context, state, { checkpointer, handler, proofs });
     this.#balancer = createBalancer(context, { orderer, silence, status, notices, handler });
     this.#handlers = { proofs, status, handler, reads, witness: clock.witness, timed: batches.timed };

@@ -1,4 +1,6 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
+import type { Rules } from "../../kernel/rules.ts";
+import { AMPLE } from "../state/quota/disk-reports.ts";
 
 /**
  * A command counts as at least this many bytes, because small commands take about as long to execute as
@@ -14,9 +16,10 @@ const STEP_BYTES = 4_194_304;
 const UNIT_BYTES = 16;
 /**
  * Scattered commands change a page each until most pages have changed, so a large state has its checkpoints farther
- * apart: by the state's size in these units, 128 MiB. The most is what a restart still replays within seconds.
+ * apart: by the state's size in these units, 128 MiB. The highest factor bounds what a restart replays, and the batches
+ * in memory.
  */
-const DISTANCE = { stateBytes: 134_217_728, factorMax: 4 } as const;
+const DISTANCE = { stateBytes: 134_217_728, factorMax: 8, factorMaxAtLevel9: 4 } as const;
 /** A requested checkpoint comes at least this many slots after the previous checkpoint, whoever asks. */
 const REQUESTED_SLOTS_MIN = 16;
 
@@ -34,7 +37,8 @@ interface DiskDemand {
  */
 export class CheckpointWork {
   readonly #bytesMax: number;
-  readonly #quota: DiskDemand | undefined;
+  readonly #quota: DiskDemand;
+  readonly #rules: Rules;
   #bytes = 0;
   #batchBytes = 0;
   #units = 0;
@@ -44,15 +48,17 @@ export class CheckpointWork {
   #isRequested = false;
 
   /** Without `bytesMax`, only requests and small disks make a checkpoint due. */
-  constructor(bytesMax: number = Number.POSITIVE_INFINITY, quota?: DiskDemand) {
+  constructor(bytesMax: number | undefined, quota: DiskDemand, rules: Rules) {
+    this.#bytesMax = bytesMax ?? Number.POSITIVE_INFINITY;
     this.#quota = quota;
-    this.#bytesMax = bytesMax;
+    this.#rules = rules;
   }
 
   get isCheckpointDue(): boolean {
-    if (this.#batchBytes >= (this.#quota?.account.checkpointBytes ?? Number.POSITIVE_INFINITY)) return true;
-    if (this.#units * UNIT_BYTES >= this.#bytesMax) return true;
-    if (this.#bytes >= this.#distanceFactor * this.#bytesMax) return true;
+    if (this.#batchBytes >= this.#quota.account.checkpointBytes) return true;
+    const distance = this.#distanceFactor * this.#bytesMax;
+    if (this.#units * UNIT_BYTES >= (this.#rules.distantCheckpoints ? distance : this.#bytesMax)) return true;
+    if (this.#bytes >= distance) return true;
     return this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN;
   }
 
@@ -70,7 +76,7 @@ export class CheckpointWork {
     this.#lastSlot = slot;
     this.#batchBytes += batchBytes;
     this.#bytes += Math.max(batchBytes, commands * COMMAND_BYTES_MIN) + steps * STEP_BYTES;
-    if (this.#quota?.hasDiskRefusal !== true) return;
+    if (!this.#quota.hasDiskRefusal) return;
     // Only checkpoints free deleted state, so an entry with a write that full disks have refused counts like a step.
     this.#quota.hasDiskRefusal = false;
     this.#bytes += STEP_BYTES;
@@ -83,7 +89,13 @@ export class CheckpointWork {
 
   /** Notes the size of the service's state after an entry, which is equal at all replicas. */
   noteState(bytes: number): void {
-    this.#distanceFactor = Math.min(DISTANCE.factorMax, Math.max(1, bytes / DISTANCE.stateBytes));
+    this.#distanceFactor = Math.min(this.#factorMax, Math.max(1, bytes / DISTANCE.stateBytes));
+  }
+
+  get #factorMax(): number {
+    if (!this.#rules.distantCheckpoints) return DISTANCE.factorMaxAtLevel9;
+    // The old versions of all changed pages stay on the disks until the next checkpoint is stable.
+    return this.#quota.account.checkpointBytes < AMPLE ? 1 : DISTANCE.factorMax;
   }
 
   /** Called when this replica takes a checkpoint, or installs the state of one. */

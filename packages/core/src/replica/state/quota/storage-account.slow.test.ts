@@ -1,6 +1,7 @@
 import { keyOf, request, Stage } from "@destiny/testkit/time/stage";
 import { expect, test } from "vitest";
 import { present } from "../../../kernel/invariant.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
 import { intervalOfPrefix, NO_BYTES } from "../../../key-value/bytes.ts";
 import { encodeEtcdRequest } from "../../../key-value/etcd/requests.ts";
 import { decodeEtcdResult } from "../../../key-value/etcd/results.ts";
@@ -222,14 +223,14 @@ test("full disks refuse a new lease, and let an old one expire", () => {
 
 test("small disks bring checkpoints forward", () => {
   const stages = [store({}), onDisks(store({}), 40 * MIB)];
-  const works = stages.map(({ state }) => new CheckpointWork(32 * MIB, state.quota));
+  const works = stages.map(({ state }) => new CheckpointWork(32 * MIB, state.quota, rulesOf()));
   for (const work of works) work.add(5 * MIB, 1, 0, 1);
   expect(works.map((work) => work.isCheckpointDue)).toEqual([false, true]);
 });
 
 test("nearly full disks take a checkpoint after 16 MiB of batches", () => {
   const stages = [store({}), onDisks(store({}), 900 * MIB)];
-  const works = stages.map(({ state }) => new CheckpointWork(32 * MIB, state.quota));
+  const works = stages.map(({ state }) => new CheckpointWork(32 * MIB, state.quota, rulesOf()));
   for (const work of works) work.add(16 * MIB, 1, 0, 1);
   expect(works.map((work) => work.isCheckpointDue)).toEqual([false, true]);
 });
