@@ -1,5 +1,4 @@
 // The nodes of the state's tree, which peers, disks and exports deliver, and the proofs of its entries.
-import assert from "node:assert/strict";
 import * as proven from "@destiny/core/replica/checkpoints/proven-entry";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { ORDERED_DEPTH, writeOrderedBranch } from "@destiny/core/state-tree/level-9/ordered/branch-bytes";
@@ -13,13 +12,12 @@ import {
 import { proofOf, verifyProof } from "@destiny/core/state-tree/level-9/proof";
 import { decodeBranch, decodeRecord } from "@destiny/core/state-tree/node";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
-import { differenceOf, withDifference } from "@destiny/core/state-tree/page-difference";
 import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
 import { CheckpointProof } from "@destiny/core/wire/peers/progress";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { assertSameBytes, canonical, decoder } from "../codecs.ts";
-import { INPUT_BYTES_MAX, type Parsers } from "../parser.ts";
+import type { Parsers } from "../parser.ts";
 import { bytes, DIGEST } from "../samples.ts";
 
 const KEY = Uint8Array.of(1, 2);
@@ -37,13 +35,10 @@ const checkpoint = new CheckpointProof({ seq: 64, root: DIGEST, aggregate: bytes
 const summary = { digest: DIGEST, length: 90, pages: 1, branchBytes: 0, count: 2, sums: [] };
 const orderedBranch = writeOrderedBranch(["", "m"].map((bound) => ({ ...summary, bound }))).finish();
 
-/** Each entry of a valid page can be found, and the page can be rebuilt from its difference to another. */
+/** Each entry of a valid page can be found. */
 function readPage(page: Uint8Array): Uint8Array {
   checkPage(page);
   for (const { key, value } of entriesOf(page)) assertSameBytes(valueAt(page, findEntry(page, key)), value);
-  const difference = differenceOf(entry.page, page, 4 * INPUT_BYTES_MAX);
-  assert.ok(difference !== null);
-  assertSameBytes(withDifference(entry.page, difference), page);
   return page;
 }
 
@@ -58,10 +53,6 @@ const provenEntry = proven.encodeProvenEntry({ checkpoint, part: DIGEST, entry }
 /** The parsers of this target. */
 export const PARSERS: Parsers = {
   page: decoder(readPage, [entry.page, EMPTY_PAGE]),
-  "difference of pages": decoder(
-    (input) => withDifference(entry.page, input),
-    [new Uint8Array(differenceOf(entry.page, entry.page, INPUT_BYTES_MAX) as Uint8Array)],
-  ),
   branch: decoder((input) => decodeBranch(input, 0), [top]),
   "ordered branch": decoder((input) => decodeBranch(input, ORDERED_DEPTH), [orderedBranch]),
   "record of a branch": decoder((input) => decodeRecord(input, 0), [store.read(root.id) as Uint8Array]),

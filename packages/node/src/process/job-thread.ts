@@ -4,6 +4,6 @@ import { HASH_JOB } from "@destiny/crypto/hash/hash-parts";
 import { VERIFY_JOB } from "@destiny/crypto/signatures/verify-job";
 import { serveJobs } from "@destiny/system/threads/serve-jobs";
 import { WRITE_GROUP_JOB } from "../store/log/write-job.ts";
-import { PACK_NODES_JOB, WRITE_BLOCKS_JOB } from "../store/state/node-jobs.ts";
+import { WRITE_NODES_JOB } from "../store/state/write-nodes-job.ts";
 
-serveJobs([HASH_JOB, VERIFY_JOB, PACK_NODES_JOB, WRITE_BLOCKS_JOB, WRITE_GROUP_JOB]);
+serveJobs([HASH_JOB, VERIFY_JOB, WRITE_NODES_JOB, WRITE_GROUP_JOB]);

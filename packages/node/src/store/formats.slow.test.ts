@@ -70,29 +70,39 @@ test("an old copy of a store is refused, and a new folder in its place is not", 
   await expect(write(9, "own")).rejects.toThrow(/old copy/);
 });
 
-test("a file of whole nodes is read, and later nodes are differences to them", async () => {
-  const path = unpack("whole-nodes", ["data.mdb", "nodes.dat"]);
-  const withKeys = (keys: readonly number[], id: number, page: Uint8Array): Uint8Array =>
-    keys.reduce((bytes, each) => {
-      const key = Uint8Array.of(4, each);
-      return withEntry(bytes, findEntry(bytes, key), { key, value: new Uint8Array(500).fill(id + each) });
-    }, page);
-  const before = (id: number): Uint8Array => withKeys([1, 3, 5, 7], id, EMPTY_PAGE);
-  const after = (id: number): Uint8Array => withKeys([4], id, before(id));
-  const isThere = (store: Store, id: number, page: Uint8Array): boolean =>
-    Buffer.compare(store.nodes.read(id) ?? new Uint8Array(0), page) === 0;
+/** A page of the fixtures. */
+function pageOf(keys: readonly number[], seed: number): Uint8Array {
+  return keys.reduce((page, each) => {
+    const key = Uint8Array.of(4, each);
+    return withEntry(page, findEntry(page, key), { key, value: new Uint8Array(500).fill(seed + each) });
+  }, EMPTY_PAGE);
+}
+
+const holds = (store: Store, id: number, page: Uint8Array): boolean =>
+  Buffer.compare(store.nodes.read(id) ?? new Uint8Array(0), page) === 0;
+
+test("a file of whole nodes is read", async () => {
+  const store = await open(unpack("whole-nodes", ["data.mdb", "nodes.dat"]));
   const ids = Array.from({ length: 60 }, (_, at) => 31 + at);
 
-  const store = await open(path);
   expect([store.loadCheckpoint()?.seq, store.nodes.end, store.nodes.left]).toEqual([2, 91, []]);
-  expect(ids.filter((id) => !isThere(store, id, before(id)))).toEqual([]);
-  for (const id of ids) store.nodes.write(id + 60, after(id), id);
-  const checkpoint = { seq: 3, cut: [], meta: new Uint8Array(0), pages: [], pageCount: 1 };
-  store.saveCheckpoint({ ...checkpoint, nodes: { end: 151, dropped: ids } });
-  await expect.poll(() => ids.filter((id) => store.nodes.read(id) !== undefined)).toEqual([]);
+  expect(ids.filter((id) => !holds(store, id, pageOf([1, 3, 5, 7], id)))).toEqual([]);
   await store.close();
+});
 
-  const again = await open(path);
-  expect(ids.filter((id) => !isThere(again, id + 60, after(id)))).toEqual([]);
-  await again.close();
+test("pages that 0.9.0 stored as differences are read, and keep their bases until they are deleted", async () => {
+  const path = unpack("differences", ["data.mdb", "nodes.dat"]);
+  // The file has 60 blocks. Half of these nodes are differences to the deleted nodes 1 to 60, which fill 30 blocks.
+  const ids = Array.from({ length: 60 }, (_, at) => 61 + at);
+  const store = await open(path);
+  const checkpoint = { cut: [], meta: new Uint8Array(0), pages: [], pageCount: 1 };
+
+  for (const id of ids) store.nodes.write(id + 60, new Uint8Array(4_000));
+  store.saveCheckpoint({ ...checkpoint, seq: 3, nodes: { end: 181, dropped: [] } });
+  await store.flush();
+  expect(ids.filter((id) => !holds(store, id, pageOf([1, 3, 4, 5, 7], id - 60)))).toEqual([]);
+
+  store.saveCheckpoint({ ...checkpoint, seq: 4, nodes: { end: 181, dropped: ids } });
+  await expect.poll(() => store.statistics().reusableBytes).toBeGreaterThan(50 * 4_096);
+  await store.close();
 });

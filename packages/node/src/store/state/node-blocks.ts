@@ -11,8 +11,6 @@ export const BLOCK_BYTES = 4_096;
 export const SLOT_BYTES = 256;
 /** Size of the header before each node: the node's length and a checksum over its number and bytes. */
 export const HEAD_BYTES = 8;
-/** Nodes up to this length are packed into the unused rest of other nodes' blocks. */
-export const SMALL_BYTES: number = BLOCK_BYTES / 2;
 /**
  * A place (a node's location) is `block * PLACE_STEP + kind`. A kind below `MULTI_BLOCK` is the slot within
  * the block; a larger kind is `MULTI_BLOCK` plus the number of blocks of a multi-block node.
@@ -63,17 +61,13 @@ export function lookAt({ fd, waits }: ReadableNodes, place: number, id: number):
   return bytes;
 }
 
-/**
- * Upper bound on the space that a node takes, including waste. A short node counts twice, because a block in
- * which it does not fit is about half full or more.
- */
-export function spaceBoundOf(length: number): number {
-  const blocks = HEAD_BYTES + length > SINGLE_BLOCKS_MAX * BLOCK_BYTES ? GROUP_BLOCKS : 1;
-  const unit = length > SMALL_BYTES ? blocks * BLOCK_BYTES : SLOT_BYTES;
-  const bytes = Math.ceil((HEAD_BYTES + length) / unit) * unit;
-  return length > SMALL_BYTES ? bytes : 2 * bytes;
+/** The number of blocks that a node takes if it begins a block. */
+export function blocksFor(length: number): number {
+  const blocks = Math.ceil((HEAD_BYTES + length) / BLOCK_BYTES);
+  return blocks <= SINGLE_BLOCKS_MAX ? blocks : Math.ceil(blocks / GROUP_BLOCKS) * GROUP_BLOCKS;
 }
 
+/** The node's number is the checksum's seed, so the sound block of another node does not pass. */
 export function checksumOf(id: number, bytes: Uint8Array): number {
   return crc32(bytes, id >>> 0);
 }

@@ -5,27 +5,24 @@ import { type DiskWatch, UNWATCHED } from "../file/disk-health.ts";
 import { prefetchFilePages } from "../file/file-pages.ts";
 import { DiskWaits } from "./disk-waits.ts";
 import { FreeBlocks } from "./free-blocks.ts";
-import { BLOCK_BYTES, blocksOf, firstBlockOf, PLACE_STEP } from "./node-blocks.ts";
-import { type NodeBuffer, returnShared, takeShared } from "./node-buffer.ts";
 import {
-  type BlockRuns,
-  PACK_NODES_JOB,
-  type PackedNodes,
-  type UnpackedNodes,
-  WRITE_BLOCKS_JOB,
-} from "./node-jobs.ts";
+  BLOCK_BYTES,
+  blocksFor,
+  blocksOf,
+  firstBlockOf,
+  kindOf,
+  PLACE_STEP,
+  SLOT_BYTES,
+} from "./node-blocks.ts";
+import type { NodeBuffer } from "./node-buffer.ts";
 import { PLACES_END } from "./place-group.ts";
 import type { PlacedNode } from "./stored-nodes.ts";
-
-/** Reference count of a block at which it is no longer used as the base of further differences. */
-const REFERENCES_MAX = 128;
+import { type NodesToWrite, WRITE_NODES_JOB } from "./write-nodes-job.ts";
 
 /** How {@link NodeFile.write} works. */
 interface Writing {
   readonly threads?: JobThreads | undefined;
   readonly health?: DiskWatch | undefined;
-  /** Finds the page in the file that stands for a node's `former`. Without it, all nodes are stored whole. */
-  readonly findFormer?: (former: number) => PlacedNode | undefined;
 }
 
 /**
@@ -76,14 +73,12 @@ export class NodeFile {
       prefetchFilePages(this.fd, first * BLOCK_BYTES, (end - first) * BLOCK_BYTES);
   }
 
-  /** Writes nodes and syncs the file. Each node has a reference to its place, and to that of its base. */
+  /** Writes nodes and syncs the file. Each node has a reference to its place. */
   async write(buffers: readonly NodeBuffer[], writing: Writing = {}): Promise<PlacedNode[]> {
     const { threads = IN_PLACE, health = UNWATCHED } = writing;
     const writes = buffers.map(async (buffer) => {
-      const nodes = this.#prepare(buffer, writing);
-      const { placed, runs } = this.#allocate(nodes, await threads.run(PACK_NODES_JOB, nodes));
-      await threads.run(WRITE_BLOCKS_JOB, runs);
-      returnShared(nodes.blocks);
+      const { placed, nodes } = this.#allocate(buffer);
+      await threads.run(WRITE_NODES_JOB, nodes);
       return placed;
     });
     // After a failure too, no job may outlast the file.
@@ -94,14 +89,12 @@ export class NodeFile {
   }
 
   /**
-   * Writes whole nodes in place, without a sync; allowed during a {@link write}. The nodes are durable after
+   * Writes nodes in place, without a sync; allowed during a {@link write}. The nodes are durable after
    * the next `write` that starts later.
    */
   writeNow(buffer: NodeBuffer): PlacedNode[] {
-    const nodes = this.#prepare(buffer, {});
-    const { placed, runs } = this.#allocate(nodes, PACK_NODES_JOB.run(nodes));
-    WRITE_BLOCKS_JOB.run(runs);
-    returnShared(nodes.blocks);
+    const { placed, nodes } = this.#allocate(buffer);
+    WRITE_NODES_JOB.run(nodes);
     return placed;
   }
 
@@ -127,52 +120,33 @@ export class NodeFile {
     if (this.fd !== null) closeSync(this.fd);
   }
 
-  /** Each possible base gets a reference, so that the references of all waiting differences count. */
-  #prepare({ memory, ids, starts, lengths, formers }: NodeBuffer, { findFormer }: Writing): UnpackedNodes {
-    const found = formers.map((id) => {
-      const former = id === 0 ? undefined : findFormer?.(id);
-      if (former === undefined || !this.#isBase(former.base ?? former.place)) return undefined;
-      this.occupy(former.base ?? former.place);
-      return former;
-    });
-    return {
+  /** Finds free blocks of the file for a buffer's blocks. Those first occur among the nodes in their order. */
+  #allocate({ memory, ids, starts, lengths }: NodeBuffer): { placed: PlacedNode[]; nodes: NodesToWrite } {
+    const nodes: NodesToWrite = {
       fd: this.fd as number,
       memory,
       ids,
       starts,
       lengths,
-      formers: found.map((former) => former?.id ?? 0),
-      formerPlaces: found.map((former) => former?.place ?? 0),
-      basePlaces: found.map((former) => former?.base ?? former?.place ?? 0),
-      blocks: takeShared(),
+      firsts: [],
+      counts: [],
     };
-  }
-
-  /** Whether a place can be the base of another difference: it starts a single block that has few enough users. */
-  #isBase(place: number): boolean {
-    return place % PLACE_STEP === 0 && this.#blocks.usersOf(firstBlockOf(place)) < REFERENCES_MAX;
-  }
-
-  /** Finds free blocks of the file for the packed blocks, and drops the references to unused bases. */
-  #allocate(nodes: UnpackedNodes, packed: PackedNodes): { placed: PlacedNode[]; runs: BlockRuns } {
-    const runs: BlockRuns = { fd: nodes.fd, blocks: nodes.blocks, firsts: [], counts: [] };
     const inFile = new Map<number, number>();
-    const placed = packed.indexes.map((index, at) => {
-      const packedPlace = packed.places[at] as number;
-      const block = inFile.get(firstBlockOf(packedPlace)) ?? this.#addRun(runs, blocksOf(packedPlace));
-      inFile.set(firstBlockOf(packedPlace), block);
-      const place = block * PLACE_STEP + (packedPlace % PLACE_STEP);
+    const placed = ids.map((id, index) => {
+      const start = starts[index] as number;
+      const offset = start % BLOCK_BYTES;
+      const count = blocksFor(lengths[index] as number);
+      if (offset === 0) inFile.set(start, this.#addRun(nodes, count));
+      const block = inFile.get(start - offset) as number;
+      const place = block * PLACE_STEP + (count === 1 ? offset / SLOT_BYTES : kindOf(count));
       this.occupy(place);
-      const base = nodes.basePlaces[index] as number;
-      const isDifference = packed.areDifferences[at] === true;
-      if (!isDifference && nodes.formers[index] !== 0) this.release(base);
-      return { id: nodes.ids[index] as number, place, base: isDifference ? base : undefined };
+      return { id, place };
     });
-    return { placed, runs };
+    return { placed, nodes };
   }
 
   /** Returns the first of so many consecutive blocks, which remain free until they are occupied. */
-  #addRun({ firsts, counts }: BlockRuns, count: number): number {
+  #addRun({ firsts, counts }: NodesToWrite, count: number): number {
     const block = this.#blocks.find(count);
     if (block * PLACE_STEP >= PLACES_END)
       throw new Error("the file of the state has reached its limit of 32 TiB");

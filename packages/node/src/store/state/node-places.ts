@@ -103,11 +103,11 @@ export class NodePlaces {
 
   /** Applies changes in memory, and returns the operations that persist them in one transaction. */
   change(changes: PlaceChanges): readonly Operation[] {
-    const added = entriesOf(changes.added);
+    const { added } = changes;
     const removed = changes.removed.flatMap((id) =>
       this.baseOf(id) === undefined ? id : [id, BASE_ID_OFFSET + id],
     );
-    for (const [id, place] of added) this.#add(id, place);
+    for (const { id, place } of added) this.#add(id, place);
     for (const id of removed) this.#remove(id);
     const record = encodeChanges(added, removed);
     const operations: Operation[] = [{ key: placesKey("change", this.#nextChangeNumber), value: record }];
@@ -174,25 +174,14 @@ export class NodePlaces {
   }
 }
 
-type PlaceEntry = readonly [id: number, place: number];
-
 /** A node's index within its group. A mask is used because `%` is many times slower above 2^31. */
 function indexOf(id: number): number {
   return id & (GROUP_SIZE - 1);
 }
 
-function entriesOf(nodes: readonly PlacedNode[]): readonly PlaceEntry[] {
-  const entries: PlaceEntry[] = [];
-  for (const { id, place, base } of nodes) {
-    entries.push([id, place]);
-    if (base !== undefined) entries.push([BASE_ID_OFFSET + id, base]);
-  }
-  return entries;
-}
-
-function encodeChanges(added: readonly PlaceEntry[], removed: readonly number[]): Uint8Array {
+function encodeChanges(added: readonly PlacedNode[], removed: readonly number[]): Uint8Array {
   const out = new Writer(4 + 12 * added.length + 6 * removed.length).u32(added.length);
-  for (const [id, place] of added) out.u48(id).u48(place);
+  for (const { id, place } of added) out.u48(id).u48(place);
   for (const id of removed) out.u48(id);
   return out.finish();
 }

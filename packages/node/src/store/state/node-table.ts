@@ -151,8 +151,8 @@ export class NodeTable implements NodeStore {
     this.#options.health?.reportDamage(this.#options.file.path, error);
   }
 
-  write(id: number, bytes: Uint8Array, former = 0): void {
-    appendNode(this.#queue, id, bytes, former);
+  write(id: number, bytes: Uint8Array): void {
+    appendNode(this.#queue, id, bytes);
     this.#heldBytes += bytes.length;
     this.#end = Math.max(this.#end, id + 1);
     this.#startWriting();
@@ -281,7 +281,7 @@ export class NodeTable implements NodeStore {
       this.#hasFailed = true;
       return this.#options.failed(error);
     }
-    for (const { id, place } of placed.sort((a, b) => a.id - b.id)) this.#unsyncedPlaces.set(id, place);
+    for (const { id, place } of placed) this.#unsyncedPlaces.set(id, place);
     this.#unsyncedBytes += buffer.bytes;
     this.#release(this.#queue.splice(0, 1));
   }
@@ -321,10 +321,9 @@ export class NodeTable implements NodeStore {
     const isEmpty = piece.length + written.length === 0;
     // A step of the replica may be running, which no job in place should prolong.
     await Promise.resolve();
-    const findFormer = (id: number): PlacedNode | undefined => this.#findFormer(id);
-    const writing = isEmpty ? [] : file.write(piece, { threads, health, findFormer });
+    const writing = isEmpty ? [] : file.write(piece, { threads, health });
     this.#pace.onPieceBegun();
-    const added = [...written, ...(await writing).sort((a, b) => a.id - b.id)];
+    const added = [...written, ...(await writing)];
 
     const next = this.#idsToDelete.slice(0, this.#pace.deletions);
     const kept = next.filter((id) => this.#isWaiting(id));
@@ -343,15 +342,6 @@ export class NodeTable implements NodeStore {
     this.#unsyncedBytes -= writtenBytes;
     this.#release(piece);
     this.#piece = [];
-  }
-
-  /** The nearest earlier version of a page that is in the file. Its base stays in use as long as a difference to it exists. */
-  #findFormer(former: number): PlacedNode | undefined {
-    let id = former;
-    for (let buffer = this.#bufferOf(id); buffer !== undefined; buffer = this.#bufferOf(id))
-      id = buffer.formerOf(id);
-    const place = this.#places.get(id);
-    return place === undefined ? undefined : { id, place, base: this.#places.baseOf(id) };
   }
 
   #release(buffers: readonly NodeBuffer[]): void {

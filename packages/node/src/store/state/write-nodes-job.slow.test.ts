@@ -2,12 +2,11 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { EMPTY_PAGE, findEntry, withEntry } from "@destiny/core/state-tree/level-9/page-bytes";
 import { type Job, JobThreads } from "@destiny/system/threads/job-threads";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { Store } from "../store.ts";
-import { returnShared, takeShared } from "./node-buffer.ts";
-import { WRITE_BLOCKS_JOB } from "./node-jobs.ts";
+import { NodeBuffer } from "./node-buffer.ts";
+import { WRITE_NODES_JOB } from "./write-nodes-job.ts";
 
 const ENTRY = new URL("../../../dist/process/job-thread.js", import.meta.url);
 const PAGES = 600;
@@ -28,34 +27,30 @@ function open(dir: string, threads?: JobThreads, failed = vi.fn()): Promise<Stor
   return Store.open({ dir, cluster: "c".repeat(32), replica: 1, historyBytesMax: 0, threads, failed });
 }
 
-/** The nodes are versions of `PAGES` pages, in rounds. A version differs from the one before in its last entry. */
 function nodeOf(id: number): Uint8Array {
-  if (id % PAGES === 7) return new Uint8Array(600_000).fill(id);
-  const values = [new Uint8Array(2_500).fill(id % PAGES), Buffer.from(String(id))];
-  return values.reduce((page, value, index) => {
-    const key = Uint8Array.of(index);
-    return withEntry(page, findEntry(page, key), { key, value });
-  }, EMPTY_PAGE);
+  return new Uint8Array(id % PAGES === 7 ? 600_000 : 1 + ((id * 7_919) % 4_200)).fill(id);
 }
 
 const idsOf = (round: number): number[] => Array.from({ length: PAGES }, (_, at) => round * PAGES + at + 1);
 
 /** Writes the pages of a round, and a checkpoint that drops those of the round before. */
 function save(store: Store, round: number): void {
-  for (const id of idsOf(round)) store.nodes.write(id, nodeOf(id), Math.max(0, id - PAGES));
+  for (const id of idsOf(round)) store.nodes.write(id, nodeOf(id));
   const nodes = { end: store.nodes.end, dropped: round === 0 ? [] : idsOf(round - 1) };
   const pages = [{ index: 0, bytes: Uint8Array.of(1) }];
   store.saveCheckpoint({ seq: round + 1, cut: [], meta: new Uint8Array(0), pages, pageCount: 1, nodes });
 }
 
 const wrongIn = (store: Store, round: number): number[] =>
-  idsOf(round).filter((id) => Buffer.compare(store.nodes.read(id) ?? EMPTY_PAGE, nodeOf(id)) !== 0);
+  idsOf(round).filter((id) => Buffer.compare(store.nodes.read(id) ?? new Uint8Array(0), nodeOf(id)) !== 0);
 
 test("a checkpoint waits for late jobs, whose buffers nobody else gets meanwhile", async () => {
   const run = async <I, O>(job: Job<I, O>, input: I): Promise<O> => {
     const sent = structuredClone(input);
-    await sleep(job.name === WRITE_BLOCKS_JOB.name ? 200 : 1);
-    returnShared(takeShared().fill(0));
+    await sleep(job.name === WRITE_NODES_JOB.name ? 200 : 1);
+    const other = new NodeBuffer();
+    other.memory.fill(0);
+    other.release();
     return job.run(sent);
   };
   const store = await open(newFolder(), { count: 1, run } as JobThreads);
@@ -73,14 +68,11 @@ describe.skipIf(!existsSync(ENTRY))("with threads (skipped before the first buil
     const store = await open(dir, startThreads());
     save(store, 0);
     await store.flush();
-    const wholeBytes = store.statistics().fileBytes;
     for (let round = 1; round <= 4; round += 1) {
       save(store, round);
       expect(wrongIn(store, round)).toEqual([]);
       await store.flush();
       expect(wrongIn(store, round)).toEqual([]);
-      // The pages have become differences.
-      if (round === 1) expect(store.statistics().fileBytes).toBeLessThan(wholeBytes + 1_000_000);
     }
     save(store, 5);
     await store.close();
