@@ -12,6 +12,8 @@ export const OLDEST_FEATURE_LEVEL: number = NEWEST_FEATURE_LEVEL - 1;
 
 /** For each rule, the lowest level that has the rule. */
 const FIRST_LEVEL = {
+  /** All parts of the state are in one sorted tree. Level 9 has a hashed trie, and an ordered tree below it. */
+  oneTree: 10,
   /** An epoch records the level at which the service's version came into force. Level 9 cannot read that. */
   versionLevels: 10,
   /** A quota keeps a reserve from each party, and a plain state has a limit. Level 9 lets one caller fill both. */

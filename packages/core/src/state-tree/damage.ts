@@ -1,15 +1,13 @@
-import type { Digest } from "../kernel/ids.ts";
 import type { Hash } from "../wire/value.ts";
-import { Branch, childrenOf, decodeRecord } from "./node.ts";
+import { type Node, Page } from "./node.ts";
+import { childrenInRecord, encodedIn, rootFor } from "./node-formats.ts";
 import type { NodeStore } from "./node-store.ts";
 
-/** A node that is still to be checked, with what its parent says about the node. */
+/** A node that is still to be checked, with what its parent says about it. */
 interface Place {
   readonly id: number;
-  readonly depth: number;
-  readonly isBranch: boolean;
-  /** The expected digest. Null for the root, whose content is not checked against a digest. */
-  readonly digest: Digest | null;
+  /** Null for the root, whose content is not checked against a digest. */
+  readonly node: Node | null;
 }
 
 /**
@@ -21,7 +19,7 @@ export function* findDamage(
   root: number,
   { hash, seen }: { readonly hash: Hash; readonly seen: Set<number> },
 ): Generator<number> {
-  const waiting: Place[] = [{ id: root, depth: 0, isBranch: true, digest: null }];
+  const waiting: Place[] = [{ id: root, node: null }];
   for (let place = waiting.pop(); place !== undefined; place = waiting.pop()) {
     if (seen.has(place.id)) continue;
     seen.add(place.id);
@@ -32,17 +30,16 @@ export function* findDamage(
 }
 
 /** Reads and verifies a node. Returns its children, or null if the node is missing or damaged. */
-function read(store: Pick<NodeStore, "read">, place: Place, hash: Hash): readonly Place[] | null {
+function read(store: Pick<NodeStore, "read">, { id, node }: Place, hash: Hash): readonly Place[] | null {
   try {
-    const bytes = store.read(place.id);
+    const bytes = store.read(id);
     if (bytes === undefined) return null;
-    if (!place.isBranch) return hash(bytes) === place.digest ? [] : null;
-    const { encoded, cells } = decodeRecord(bytes, place.depth);
-    if (place.digest !== null && hash(encoded) !== place.digest) return null;
-    return [...childrenOf(cells, place.depth)].map(([, node]) => {
-      const { id, depth, digest } = node;
-      return { id, depth, digest, isBranch: node instanceof Branch };
-    });
+    if (node instanceof Page) return hash(bytes) === node.digest ? [] : null;
+    if (node !== null && hash(encodedIn(bytes)) !== node.digest) return null;
+    return childrenInRecord(node ?? rootFor(bytes), bytes).map((child) => ({
+      id: child.node.id,
+      node: child.node,
+    }));
   } catch {
     return null;
   }

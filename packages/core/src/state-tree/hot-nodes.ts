@@ -1,17 +1,8 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { Hash } from "../wire/value.ts";
-import {
-  Branch,
-  CELLS,
-  decodeRecord,
-  encodeBranch,
-  encodedIn,
-  encodeRecord,
-  isLoaded,
-  type Node,
-  Page,
-} from "./node.ts";
+import { type Branch, type Child, measure, type Node, Page } from "./node.ts";
+import { childrenInRecord, encodedIn, recordOf, rootFor, splitRecord } from "./node-formats.ts";
 import type { NodeStore } from "./node-store.ts";
 import { HELD_PER_USED, PageMemory, spaceOf, viewOf } from "./page-memory.ts";
 
@@ -24,9 +15,6 @@ const UNSAVED_BYTES_BESIDE = 67_108_864;
  * such a page spares a write.
  */
 const CHANGED_SHARE = 1 / 2;
-/** The estimated heap overhead of a branch, and of each child of a branch. */
-const BRANCH_OVERHEAD = 280;
-const CHILD_OVERHEAD = 170;
 
 /** The size of the cache, and its accesses since the replica has started or entered its epoch. */
 export interface CacheUsage {
@@ -124,12 +112,19 @@ export class HotNodes {
 
   /** A brief view of a page's bytes, which are loaded into the cache if necessary. */
   bytesOf(page: Page): Uint8Array {
-    if (page.bytes !== null) {
-      // Only a second access protects a page, so pages that are read once are evicted first.
-      page.isUsed = true;
-      this.#hits += 1;
-      return viewOf(page);
-    }
+    this.loadPage(page);
+    return viewOf(page);
+  }
+
+  /** Makes sure that a page is in memory. It stays there until another node is loaded. */
+  loadPage(page: Page): void {
+    if (page.bytes === null) return this.#readPage(page);
+    // Only a second access protects a page, so pages that are read once are evicted first.
+    page.isUsed = true;
+    this.#hits += 1;
+  }
+
+  #readPage(page: Page): void {
     this.#misses += 1;
     const stored = this.#read(page.id, true);
     if (stored.length !== page.length) throw this.#damageError(page.id);
@@ -137,7 +132,6 @@ export class HotNodes {
     if (!page.isUnverified) this.#verify(page, stored);
     this.memory.setCopy(page, stored);
     this.#addToCache(page);
-    return viewOf(page);
   }
 
   /**
@@ -145,10 +139,9 @@ export class HotNodes {
    * change. The node is not added to the cache.
    */
   peek(node: Node): Uint8Array {
-    if (node instanceof Page && node.bytes !== null) return viewOf(node).slice();
-    if (node instanceof Branch && node.cells !== null) return encodeBranch(node.cells, node.depth);
+    if (node.isLoaded) return (node instanceof Page ? viewOf(node) : node.encode()).slice();
     const record = this.#read(node.id);
-    const bytes = node instanceof Page ? record : encodedIn(record);
+    const bytes = node instanceof Page ? record : this.#decoded(node.id, () => encodedIn(record));
     if (this.#store.hasChecksums !== true) this.#verify(node, bytes);
     return bytes;
   }
@@ -172,8 +165,8 @@ export class HotNodes {
 
   /** Gives the bytes of a captured page to the page that replaces it. Only an unsaved page is copied. */
   passOn(page: Page, next: Page): void {
-    const bytes = this.bytesOf(page);
-    if (page.id === 0) return this.memory.setCopy(next, bytes);
+    this.loadPage(page);
+    if (page.id === 0) return this.memory.setCopy(next, viewOf(page));
     this.#count(page, -1);
     this.memory.move(page, next);
     this.#noteDropped();
@@ -181,8 +174,9 @@ export class HotNodes {
 
   /** Evicts a node that a tree has replaced. Older checkpoints read it from the store. An unsaved node keeps its content. */
   drop(node: Node): void {
-    if (node.id === 0 && node instanceof Page) this.memory.abandon(node);
-    if (node.id === 0 || !isLoaded(node)) return;
+    const page = pageOf(node);
+    if (node.id === 0 && page !== null) this.memory.abandon(page);
+    if (node.id === 0 || !node.isLoaded) return;
     this.#evict(node);
     this.#noteDropped();
   }
@@ -190,7 +184,7 @@ export class HotNodes {
   #noteDropped(): void {
     this.#droppedCount += 1;
     if (2 * this.#droppedCount < this.#evictable.length) return;
-    this.#evictable = this.#evictable.filter(isLoaded);
+    this.#evictable = this.#evictable.filter((node) => node.isLoaded);
     this.#droppedCount = 0;
   }
 
@@ -201,37 +195,43 @@ export class HotNodes {
 
   /** Hints that these nodes are needed next, so that the store can read the uncached ones in parallel. */
   prefetch(nodes: readonly Node[]): void {
-    const cold = nodes.filter((node) => !isLoaded(node));
+    const cold = nodes.filter((node) => !node.isLoaded);
     if (cold.length > 0) this.#store.prefetch?.(cold.map(({ id }) => id));
   }
 
-  /** A branch's cells, loaded into the cache if necessary. */
-  cellsOf(branch: Branch): Node[] {
+  /** As {@link loadPage}. */
+  loadBranch(branch: Branch): void {
     branch.isUsed = true;
-    if (branch.cells !== null) return branch.cells;
-    const cells = this.peekCells(branch);
-    branch.cells = cells;
-    this.#addToCache(branch);
-    return cells;
+    if (!branch.isLoaded) this.#fill(branch, this.#read(branch.id, true));
   }
 
-  /** Like {@link cellsOf}, but does not add the branch to the cache, so no other node is evicted. */
-  peekCells(branch: Branch): Node[] {
-    if (branch.cells !== null) return branch.cells;
-    const { encoded, cells } = this.#readAndDecode(branch.id, branch.depth);
-    if (this.#store.hasChecksums !== true) this.#verify(branch, encoded);
-    return cells;
+  /** As `Branch.children`. Does not add the branch to the cache, so no other node is evicted. */
+  peekChildren(branch: Branch, bound?: string): Child[] {
+    if (branch.isLoaded) return branch.children(bound);
+    const record = this.#read(branch.id, true);
+    const children = this.#decoded(branch.id, () => childrenInRecord(branch, record, bound));
+    if (this.#store.hasChecksums !== true) this.#verify(branch, encodedIn(record));
+    return children;
   }
 
   /** Loads the root with this id. Throws {@link DamagedStateError}. */
   rootAt(id: number): Branch {
-    const { encoded, cells } = this.#readAndDecode(id, 0);
-    const root = new Branch(0, cells, null);
-    root.digest = this.hash(encoded);
+    const record = this.#read(id, true);
+    const root = rootFor(record);
+    const children = this.#decoded(id, () => childrenInRecord(root, record)).map(({ node }) => node);
+    root.digest = this.hash(encodedIn(record));
     root.id = id;
-    measure(root, cells);
-    this.#addToCache(root);
+    measure(root, children);
+    this.#fill(root, record);
     return root;
+  }
+
+  #fill(branch: Branch, record: Uint8Array): void {
+    const { encoded, ids } = this.#decoded(branch.id, () => splitRecord(record));
+    if (this.#store.hasChecksums !== true) this.#verify(branch, encoded);
+    this.#decoded(branch.id, () => branch.load(encoded, ids));
+    if (branch.table !== null) this.memory.setCopy(branch.table, encoded);
+    this.#addToCache(branch);
   }
 
   /** As `NodeStore.hashPages`. */
@@ -243,24 +243,23 @@ export class HotNodes {
   /** Writes a page to the store. The page may be evicted afterwards. */
   save(page: Page, digest: Digest): void {
     page.digest = digest;
+    page.summarize();
     this.memory.fit(page);
     this.#save(page, viewOf(page));
   }
 
   /** Computes a branch's digest and writes the branch to the store. Its children must be written already. */
   seal(branch: Branch): void {
-    const cells = branch.cells as Node[];
-    measure(branch, cells);
-    const { encoded, record } = encodeRecord(cells, branch.depth);
+    const ids = branch.summarize(this.memory);
+    if (branch.table !== null) this.memory.fit(branch.table);
+    const encoded = branch.encode();
     branch.digest = this.hash(encoded);
-    branch.branchBytes = encoded.length;
-    this.#save(branch, record);
+    this.#save(branch, recordOf(encoded, ids));
   }
 
   /** Writes a node that was fetched from a peer to the store, without caching the node. */
   deposit(node: Node, record: Uint8Array): void {
     this.#write(node, record);
-    if (node instanceof Branch) node.cells = null;
     this.#store.hurry?.();
   }
 
@@ -284,8 +283,9 @@ export class HotNodes {
   }
 
   #count(node: Node, sign: 1 | -1): void {
-    if (node instanceof Page) this.#pageBytes += sign * spaceOf(node);
-    else this.#heapBytes += sign * heapBytesOf(node);
+    const page = pageOf(node);
+    if (page !== null) this.#pageBytes += sign * spaceOf(page);
+    if (!(node instanceof Page) && node.isLoaded) this.#heapBytes += sign * node.heapBytes;
   }
 
   #makeRoom(): void {
@@ -309,18 +309,18 @@ export class HotNodes {
 
   #evict(node: Node): void {
     this.#count(node, -1);
-    if (node instanceof Page) this.memory.release(node);
-    else node.cells = null;
+    const page = pageOf(node);
+    if (page !== null) this.memory.release(page);
+    if (!(node instanceof Page)) node.unload();
   }
 
   #verify(node: Node, bytes: Uint8Array): void {
     if (this.hash(bytes) !== node.digest) throw this.#damageError(node.id);
   }
 
-  #readAndDecode(id: number, depth: number): ReturnType<typeof decodeRecord> {
-    const record = this.#read(id, true);
+  #decoded<T>(id: number, decode: () => T): T {
     try {
-      return decodeRecord(record, depth);
+      return decode();
     } catch (error) {
       throw this.#damageError(id, error);
     }
@@ -347,20 +347,7 @@ export class HotNodes {
   }
 }
 
-/** Sets a branch's `length` and `pages` to the totals of its children. */
-export function measure(branch: Branch, cells: readonly Node[]): void {
-  branch.length = 0;
-  branch.pages = 0;
-  let last: Node | null = null;
-  for (const node of cells) {
-    if (node === last) continue;
-    last = node;
-    branch.length += node.length;
-    branch.pages += node.pages;
-  }
-}
-
-function heapBytesOf(branch: Branch): number {
-  if (branch.cells === null) return 0;
-  return BRANCH_OVERHEAD + branch.branchBytes + CHILD_OVERHEAD * Math.min(branch.pages, CELLS);
+/** What a node has in the `PageMemory`. */
+function pageOf(node: Node): Page | null {
+  return node instanceof Page ? node : node.table;
 }

@@ -1,7 +1,7 @@
 import type { Digest } from "../kernel/ids.ts";
 import { invariant } from "../kernel/invariant.ts";
 import type { HotNodes } from "./hot-nodes.ts";
-import { Branch, type Node, spanOf } from "./node.ts";
+import { Branch, type Node } from "./node.ts";
 import { viewOf } from "./page-memory.ts";
 
 /** The cost in bytes that `advance` charges for sealing a branch, not counting its pages. */
@@ -14,9 +14,9 @@ const GROUPS_MAX = 64;
 /** A branch whose children are being visited: one frame of the depth-first walk. */
 interface Visit {
   readonly branch: Branch;
-  readonly cells: readonly Node[];
-  /** The next cell to visit. The children in earlier cells have been visited. */
-  cell: number;
+  readonly children: readonly Node[];
+  /** The number of children that have been visited. */
+  visited: number;
 }
 
 /** Changed nodes, children before parents. */
@@ -71,25 +71,24 @@ export class Sealing {
   /** Returns the cost of the nodes that it has added. */
   #fill({ nodes }: Group, bytes: number): number {
     let cost = 0;
-    while (cost < bytes && this.#visits.length > 0) cost += this.#visitNextCell(nodes);
+    while (cost < bytes && this.#visits.length > 0) cost += this.#visitNextChild(nodes);
     return cost;
   }
 
-  /** Starts the visit of a branch. The cells of an unsealed branch are always in memory. */
+  /** Starts the visit of a branch. An unsealed branch is always in memory. */
   #beginVisit(branch: Branch): void {
-    this.#visits.push({ branch, cells: branch.cells as Node[], cell: 0 });
+    this.#visits.push({ branch, children: branch.changedChildren(), visited: 0 });
   }
 
-  #visitNextCell(visited: Node[]): number {
+  #visitNextChild(visited: Node[]): number {
     const visit = this.#visits.at(-1) as Visit;
-    const { branch, cells, cell } = visit;
-    if (cell >= cells.length) {
-      visited.push(branch);
+    const node = visit.children[visit.visited];
+    if (node === undefined) {
+      visited.push(visit.branch);
       this.#visits.pop();
       return BRANCH_BYTES;
     }
-    const node = cells[cell] as Node;
-    visit.cell += spanOf(branch.depth, node.depth);
+    visit.visited += 1;
     if (node.digest !== null) return 1;
     if (node instanceof Branch) {
       this.#beginVisit(node);

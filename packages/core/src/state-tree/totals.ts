@@ -1,8 +1,8 @@
 // A value of the ordered tree may begin with amounts, as in `=12,0.5;`. Each node has the sums of the amounts below it.
 import { decodeUtf8 } from "../wire/utf8.ts";
 
-const AMOUNTS_START = 0x3d;
-const AMOUNTS_END = 0x3b;
+export const AMOUNTS_START = 0x3d;
+export const AMOUNTS_END = 0x3b;
 /** Sums are whole multiples of 2^-80, so they do not depend on the order of the additions. */
 const SCALE = 2 ** 80;
 

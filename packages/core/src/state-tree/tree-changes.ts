@@ -1,5 +1,6 @@
 import type { HotNodes } from "./hot-nodes.ts";
-import { Branch, distinct, type Node, type Owner, Page } from "./node.ts";
+import { type Branch, type Node, type Owner, Page } from "./node.ts";
+import { viewOf } from "./page-memory.ts";
 
 /** A node that was removed from the tree: its id, or the node itself if it had no id yet. */
 export type Replaced = number | Node;
@@ -36,43 +37,30 @@ export class TreeChanges {
     return replaced;
   }
 
-  /** The bytes are taken as by `PageMemory.set`. */
-  newPage(depth: number, bytes: Uint8Array, former = 0): Page {
-    const page = new Page({ depth, length: 0, owner: this.owner });
-    page.former = former;
-    this.setBytes(page, bytes);
-    return page;
-  }
-
-  /** Gives a writable page its changed bytes. */
+  /** Gives a writable page its changed bytes, which are taken as by `PageMemory.set`. */
   setBytes(page: Page, bytes: Uint8Array): void {
     this.bytes += bytes.length - page.length;
     this.#nodes.memory.set(page, bytes);
   }
 
   /** Returns a writable page: the page itself if no capture contains it, otherwise one that replaces it. */
-  writablePage(page: Page): Page {
+  writablePage<Kind extends Page>(page: Kind): Kind {
     if (page.owner === this.owner) return page;
-    const next = new Page({ depth: page.depth, length: page.length, owner: this.owner });
+    const next = page.successor(this.owner);
     this.#nodes.passOn(page, next);
     this.release(page);
     this.bytes += next.length;
-    next.bound = page.bound;
-    next.count = page.count;
-    next.sums = page.sums;
-    return next;
+    return next as Kind;
   }
 
   /** Returns a writable branch: the branch itself if no capture contains it, otherwise a copy. */
-  writable(branch: Branch): Branch {
+  writable<Kind extends Branch>(branch: Kind): Kind {
     if (branch.owner === this.owner) return branch;
-    const copy = new Branch(branch.depth, this.#nodes.cellsOf(branch).slice(), this.owner);
+    this.#nodes.loadBranch(branch);
+    const copy = branch.successor(this.owner);
+    if (branch.table !== null) this.#nodes.memory.setCopy(copy.table as Page, viewOf(branch.table));
     this.release(branch);
-    copy.forks = branch.forks;
-    copy.bound = branch.bound;
-    copy.count = branch.count;
-    copy.sums = branch.sums;
-    return copy;
+    return copy as Kind;
   }
 
   /** Accounts for a node that was removed from the tree. */
@@ -85,14 +73,14 @@ export class TreeChanges {
     } else if (node instanceof Page) {
       this.bytes -= node.length;
       this.#nodes.memory.release(node);
-    }
+    } else if (node.table !== null) this.#nodes.memory.release(node.table);
   }
 
-  /** Frees the memory of the unsaved pages below a node, when the tree gives that node up. */
+  /** Frees the memory of the unsaved nodes below a node, when the tree gives that node up. */
   discard(node: Node): void {
     if (node.id > 0) return;
-    if (node instanceof Branch) for (const child of distinct(node.cells ?? [])) this.discard(child);
-    else if (node.owner === this.owner) this.#nodes.memory.release(node);
+    if (!(node instanceof Page)) for (const child of node.changedChildren()) this.discard(child);
+    if (node.owner === this.owner) this.release(node);
     else this.#nodes.drop(node);
   }
 }

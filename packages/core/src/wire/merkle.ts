@@ -12,6 +12,8 @@ export const Leaf = {
   TreeBranch: 5,
   SessionRequest: 6,
   OrderedBranch: 7,
+  SortedPage: 8,
+  SortedBranch: 9,
   JoinedRequest: 10,
 } as const;
 

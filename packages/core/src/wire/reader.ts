@@ -144,7 +144,8 @@ export function toDigest(bytes: Uint8Array): Digest {
 /** Scratch space of {@link digestAt}. */
 const CODES: number[] = Array.from({ length: DIGEST_BYTES }, () => 0);
 
-function digestAt(bytes: Uint8Array, at: number): Digest {
+/** The digest that lies in an array from an offset on. */
+export function digestAt(bytes: Uint8Array, at: number): Digest {
   for (let i = 0; i < DIGEST_BYTES; i += 1) CODES[i] = bytes[at + i] as number;
   // One call creates a flat string. Appending characters would create a rope with one part per character,
   // which takes twelve times the memory.

@@ -5,10 +5,11 @@ import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { UserEntry } from "@destiny/core/replica/state/users/entry-keys";
 import { type Organisation, readOrganisation } from "@destiny/core/replica/state/users/organisations";
 import type { Entry } from "@destiny/core/state-tree/entries";
-import { entriesOf } from "@destiny/core/state-tree/level-9/page-bytes";
-import { type ChildSummary, decodeBranch, spanOf } from "@destiny/core/state-tree/node";
+import { type Child, Page } from "@destiny/core/state-tree/node";
+import { entriesOfPage, recordOf, rootFor } from "@destiny/core/state-tree/node-formats";
+import { ORDERED_PART } from "@destiny/core/state-tree/tree-content";
+import { Leaf } from "@destiny/core/wire/merkle";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
-import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
 /**
@@ -25,7 +26,7 @@ export interface KeptAttachment extends ObjectName {
 /** A branch of which not all children have been read. */
 interface OpenBranch {
   readonly encoded: Uint8Array;
-  readonly children: readonly ChildSummary[];
+  readonly children: readonly Child[];
   /** The node numbers of the children that have been read completely. */
   readonly ids: number[];
 }
@@ -41,15 +42,17 @@ export class TreeCheck {
   readonly attachments: KeptAttachment[] = [];
   /** The organisations that have used their issuers. */
   readonly issuers: Organisation[] = [];
-  readonly #root: Pick<ChildSummary, "digest" | "depth" | "isBranch">;
+  readonly #digest: Digest;
   readonly #sink: NodeSink | undefined;
   readonly #openBranches: OpenBranch[] = [];
   #isDone = false;
+  /** The part of the last entry that has been read. */
+  #lastPart = 0;
   #pageBytes = 0;
   #pageBytesTotal = 0;
 
   constructor(digest: Digest, sink?: NodeSink) {
-    this.#root = { digest, depth: 0, isBranch: true };
+    this.#digest = digest;
     this.#sink = sink;
   }
 
@@ -59,7 +62,9 @@ export class TreeCheck {
 
   /** Whether {@link members} is complete. */
   get hasMembers(): boolean {
-    return this.#isDone || (this.#childOfRoot?.cell ?? 0) > Part.Members;
+    const [root] = this.#openBranches;
+    if (root?.encoded[0] === Leaf.SortedBranch) return this.#lastPart > Part.Members;
+    return this.#isDone || this.#cellOfRoot > Part.Members;
   }
 
   /** The bytes of the verified pages, and of all pages. */
@@ -73,35 +78,34 @@ export class TreeCheck {
    */
   add(bytes: Uint8Array): void {
     const parent = this.#openBranches.at(-1);
-    const { digest, depth, isBranch } = parent?.children[parent.ids.length] ?? this.#root;
-    if (digestOf(bytes) !== digest) throw new DecodeError("a node with another digest");
-    if (!isBranch) return this.#addPage(bytes);
-    const children = decodeBranch(bytes, depth);
-    if (parent === undefined) this.#pageBytesTotal = children.reduce((sum, { length }) => sum + length, 0);
+    const node = parent?.children[parent.ids.length]?.node;
+    if (digestOf(bytes) !== (node?.digest ?? this.#digest))
+      throw new DecodeError("a node with another digest");
+    if (node instanceof Page) return this.#addPage(bytes);
+    const children = (node ?? rootFor(bytes)).decode(bytes);
+    if (parent === undefined)
+      this.#pageBytesTotal = children.reduce((sum, child) => sum + child.node.length, 0);
     this.#openBranches.push({ encoded: bytes.slice(), children, ids: [] });
   }
 
-  /** The child of the root below which the next node lies. */
-  get #childOfRoot(): ChildSummary | undefined {
+  /** The cell of a trie's root below which the next node lies. */
+  get #cellOfRoot(): number {
     const [root] = this.#openBranches;
-    return root?.children[root.ids.length];
-  }
-
-  /** The entries of one part in the next page. */
-  #entriesIn(page: Uint8Array, part: Part): Entry[] {
-    const { cell, depth } = this.#childOfRoot as ChildSummary;
-    if (part < cell || part >= cell + spanOf(0, depth)) return [];
-    return [...entriesOf(page.slice())].filter(({ key }) => key[0] === part);
+    return root?.children[root.ids.length]?.bound.charCodeAt(0) ?? 0;
   }
 
   #addPage(bytes: Uint8Array): void {
-    this.members.push(...this.#entriesIn(bytes, Part.Members));
-    for (const { key, value } of this.#entriesIn(bytes, Part.Attachments)) {
+    // The keys in the ordered tree of level 9 lack the byte of their part.
+    const entries = this.#cellOfRoot === ORDERED_PART ? [] : [...entriesOfPage(bytes.slice())];
+    const entriesIn = (part: Part): Entry[] => entries.filter(({ key }) => key[0] === part);
+    this.#lastPart = entries.at(-1)?.key[0] ?? this.#lastPart;
+    this.members.push(...entriesIn(Part.Members));
+    for (const { key, value } of entriesIn(Part.Attachments)) {
       const record = attachmentIn(key.subarray(1), value);
       if (record !== undefined && isKept(record))
         this.attachments.push({ id: record.id, size: record.size, isTaken: record.state === "taken" });
     }
-    for (const { key, value } of this.#entriesIn(bytes, Part.Users)) {
+    for (const { key, value } of entriesIn(Part.Users)) {
       if (key[1] === UserEntry.Organisation)
         this.issuers.push(readOrganisation(new Reader(key.subarray(2)).digest(), new Reader(value)));
     }
@@ -110,15 +114,8 @@ export class TreeCheck {
     for (let parent = this.#openBranches.at(-1); parent !== undefined; parent = this.#openBranches.at(-1)) {
       if (parent.ids.push(id) < parent.children.length) return;
       this.#openBranches.pop();
-      id = this.#sink?.(encodeBranchRecord(parent)) ?? 0;
+      id = this.#sink?.(recordOf(parent.encoded, parent.ids)) ?? 0;
     }
     this.#isDone = true;
   }
-}
-
-/** Encodes a branch as the store holds it: the hashed bytes, followed by the node numbers of its children. */
-function encodeBranchRecord({ encoded, ids }: OpenBranch): Uint8Array {
-  const out = new Writer(encoded.length + 6 * ids.length).raw(encoded);
-  for (const id of ids) out.u48(id);
-  return out.finish();
 }

@@ -5,6 +5,7 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer, Saved } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
@@ -114,7 +115,7 @@ export class Checkpointer {
     const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard, transit } = options;
     this.#options = options;
     this.#nodes = new HotNodes(hash, options.nodes);
-    this.#form = new TreeForm(this.#nodes, options);
+    this.#form = new TreeForm(this.#nodes, { ...options, rules: rulesOf(parameters) });
     this.#base = new TransferBase({ hash, store: options.nodes, nodes: this.#nodes, form: this.#form });
     this.#anchors = new Anchors(port, hash);
     const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);

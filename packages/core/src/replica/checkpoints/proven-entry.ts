@@ -1,8 +1,9 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
-import { findEntry } from "../../state-tree/level-9/page-bytes.ts";
-import { type EntryProof, verifyOrderedProof, verifyProof } from "../../state-tree/level-9/proof.ts";
+import { isBranchRecord } from "../../state-tree/node-formats.ts";
+import { verifyProof } from "../../state-tree/proof.ts";
 import { orderedKeyOf } from "../../state-tree/text-keys.ts";
+import { ORDERED_PART } from "../../state-tree/tree-content.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { rootFromPath } from "../../wire/merkle.ts";
 import { type Anchor, pageLeaf } from "../../wire/peers/anchor.ts";
@@ -15,6 +16,8 @@ import type { TreeSnapshot } from "./transfer/tree-snapshot.ts";
 
 /** Upper bound on the number of branches between the root and a page. */
 const BRANCHES_MAX = 64;
+/** While the state moves, a key has three places beside the first. */
+const FURTHER_NODES_MAX = 3 * BRANCHES_MAX;
 
 /**
  * An entry of the replicated state at a stable checkpoint, with a proof that the cluster's public keys
@@ -27,9 +30,8 @@ export interface ProvenEntry {
    * tree.
    */
   readonly part: Digest;
-  readonly entry: EntryProof;
-  /** The path to the key in the ordered tree, if the state has that tree. */
-  readonly ordered?: readonly Uint8Array[];
+  /** The root of the state tree, and the nodes on the paths to the key. */
+  readonly nodes: readonly Uint8Array[];
 }
 
 /**
@@ -44,18 +46,21 @@ export function proveEntry(
 ): ProvenEntry | null {
   if (snapshot === null) return null;
   const mark = traits?.steps && partKey(Part.Map, traits.steps.unfinishedKey);
-  if (mark && findEntry(snapshot.prove(mark).page, mark) >= 0) return null;
+  if (mark && snapshot.prove([mark]).values[0] !== undefined) return null;
   const part = pageLeaf(0, anchor.part, hash);
-  const ordered = snapshot.proveOrdered(orderedKeyOf(key));
-  return { checkpoint: anchor.proof, part, entry: snapshot.prove(partKey(Part.Map, key)), ordered };
+  return { checkpoint: anchor.proof, part, nodes: snapshot.prove(keysInTree(key)).proof };
 }
 
-export function encodeProvenEntry({ checkpoint, part, entry, ordered = [] }: ProvenEntry): Uint8Array {
+/** A service's key may be in its map or in its collections. */
+function keysInTree(key: Uint8Array): Uint8Array[] {
+  return [partKey(Part.Map, key), partKey(ORDERED_PART, orderedKeyOf(key))];
+}
+
+export function encodeProvenEntry({ checkpoint, part, nodes }: ProvenEntry): Uint8Array {
   const { seq, root, aggregate } = checkpoint;
   const out = new Writer(4_096).u48(seq).digest(root).bytes(aggregate).digest(part);
-  out.u32(entry.branches.length);
-  for (const branch of entry.branches) out.bytes(branch);
-  for (const node of [entry.page, ...ordered]) out.bytes(node);
+  out.u32(branchesBeforePage(nodes));
+  for (const node of nodes) out.bytes(node);
   return out.finish();
 }
 
@@ -66,12 +71,18 @@ export function decodeProvenEntry(bytes: Uint8Array): ProvenEntry {
   const root = input.digest();
   const checkpoint = new CheckpointProof({ seq, root, aggregate: input.bytes(LIMITS.certificateBytesMax) });
   const part = input.digest();
-  const branches = Array.from({ length: input.count(BRANCHES_MAX, 4) }, () => input.bytes(input.remaining));
-  const page = input.bytes(input.remaining);
-  const ordered: Uint8Array[] = [];
-  while (input.remaining > 0 && ordered.length < BRANCHES_MAX) ordered.push(input.bytes(input.remaining));
+  const branches = input.count(BRANCHES_MAX, 4);
+  const nodes: Uint8Array[] = [];
+  while (input.remaining > 0 && nodes.length <= branches + FURTHER_NODES_MAX)
+    nodes.push(input.bytes(input.remaining));
   input.end();
-  return { checkpoint, part, entry: { branches, page }, ordered };
+  if (branchesBeforePage(nodes) !== branches)
+    throw new DecodeError("a proof with another number of branches");
+  return { checkpoint, part, nodes };
+}
+
+function branchesBeforePage(nodes: readonly Uint8Array[]): number {
+  return nodes.findIndex((node) => !isBranchRecord(node));
 }
 
 /**
@@ -79,15 +90,15 @@ export function decodeProvenEntry(bytes: Uint8Array): ProvenEntry {
  * DecodeError} if the proof is invalid. The caller must verify the checkpoint's certificate.
  */
 export function openProvenEntry(
-  { checkpoint, part, entry, ordered = [] }: ProvenEntry,
+  { checkpoint, part, nodes }: ProvenEntry,
   key: Uint8Array,
   hash: Hash,
 ): Uint8Array | undefined {
-  const [top] = entry.branches;
+  const [top] = nodes;
   if (top === undefined) throw new DecodeError("a proof without a tree");
   const root = hash(top);
   if (rootFromPath(root, { index: 1, count: 2 }, [part], hash) !== checkpoint.root)
     throw new DecodeError("a proof of another checkpoint");
-  const hashed = verifyProof(entry, partKey(Part.Map, key), { root, hash });
-  return verifyOrderedProof(ordered, orderedKeyOf(key), { top, hash }) ?? hashed;
+  const [inMap, inCollections] = verifyProof(nodes, keysInTree(key), { root, hash });
+  return inCollections ?? inMap;
 }

@@ -1,7 +1,7 @@
 import type { Effect } from "../../effects/effects.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
-import { rulesOf } from "../../kernel/rules.ts";
+import { type Rules, rulesOf } from "../../kernel/rules.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { BackgroundWork } from "../../service/interface/background-work.ts";
 import type { PendingCommands } from "../../service/interface/pending-commands.ts";
@@ -95,6 +95,8 @@ export interface StateParts {
   readonly direct?: readonly DirectPart[] | undefined;
   readonly quota?: StateQuota | undefined;
   readonly traits?: ServiceTraits;
+  /** Those of the epoch; the newest if absent. */
+  readonly rules?: Rules | undefined;
 }
 
 /** All parts of the replicated state except the orderer's part, and the executor that changes them. */
@@ -230,6 +232,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     // Each part that keeps its entries directly in the state tree must be listed here.
     direct: [users, events, time, keys, turns, attachments],
     quota,
+    rules: rulesOf(options.parameters),
     traits,
     turns,
     unfinished,

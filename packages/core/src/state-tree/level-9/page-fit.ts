@@ -1,12 +1,8 @@
 // Which entries share a page.
-import { type Branch, type Node, Page, spanOf } from "../node.ts";
-import { isIndivisible } from "./page-bytes.ts";
 
-/**
- * Maximum size of a page with more than one entry. Together with the store's overhead, such a page fits into
- * one disk page, which is the unit of writing.
- */
-export const PAGE_BYTES_MAX = 4_032;
+import { PAGE_BYTES_MAX } from "../node.ts";
+import { isIndivisible } from "./page-bytes.ts";
+import { spanOf, type TrieBranch, type TrieNode, TriePage } from "./trie-node.ts";
 
 /** Whether the bytes may be stored as one page. A single entry always may, whatever its size. */
 export function fits(bytes: Uint8Array): boolean {
@@ -14,9 +10,9 @@ export function fits(bytes: Uint8Array): boolean {
 }
 
 /** Whether a page of this length, at this first cell of a writable branch, may fit together with its sibling. */
-export function mayMerge(branch: Branch, cell: number, depth: number, length: number): boolean {
-  const sibling = (branch.cells as Node[])[cell ^ spanOf(branch.depth, depth)];
-  return sibling instanceof Page && sibling.depth === depth && mayFitTogether(length, sibling.length);
+export function mayMerge(branch: TrieBranch, cell: number, depth: number, length: number): boolean {
+  const sibling = (branch.cells as TrieNode[])[cell ^ spanOf(branch.depth, depth)];
+  return sibling instanceof TriePage && sibling.depth === depth && mayFitTogether(length, sibling.length);
 }
 
 /** A test by length alone that avoids loading a sibling that cannot be merged. An empty page has length 1. */

@@ -2,20 +2,20 @@ import { DIGEST_BYTES } from "../../kernel/ids.ts";
 import { toDigest } from "../../wire/reader.ts";
 import type { ScannedPage } from "../entries.ts";
 import type { HotNodes } from "../hot-nodes.ts";
-import { BRANCH_BITS, Branch, cellOf, type Node } from "../node.ts";
 import { entriesOf } from "./page-bytes.ts";
+import { BRANCH_BITS, cellOf, cellsOf, TrieBranch, type TrieNode } from "./trie-node.ts";
 
 /**
  * Reads one page of the entries of a part of the state. `position` is a path in the tree, or empty for the
  * first page. The returned keys lack the part's prefix byte. The result depends only on the part's entries,
  * because a page that is shared with other parts holds the whole part.
  */
-export function scanPage(nodes: HotNodes, root: Branch, part: number, position: Uint8Array): ScannedPage {
+export function scanPage(nodes: HotNodes, root: TrieBranch, part: number, position: Uint8Array): ScannedPage {
   const bytes = new Uint8Array(DIGEST_BYTES);
   bytes.set(position.length === 0 ? [part << BRANCH_BITS] : position);
   const path = toDigest(bytes);
-  let node: Node = root;
-  while (node instanceof Branch) node = nodes.cellsOf(node)[cellOf(path, node.depth)] as Node;
+  let node: TrieNode = root;
+  while (node instanceof TrieBranch) node = cellsOf(nodes, node)[cellOf(path, node.depth)] as TrieNode;
   const entries = [...entriesOf(nodes.peek(node))]
     .filter(({ key }) => key[0] === part)
     .map(({ key, value }) => ({ key: key.subarray(1), value }));

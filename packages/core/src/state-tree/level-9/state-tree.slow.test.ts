@@ -2,14 +2,14 @@ import { hash } from "node:crypto";
 import { ModelDisk } from "@destiny/testkit/state/model-disk";
 import * as fc from "fast-check";
 import { expect, test, vi } from "vitest";
+import { rulesOf } from "../../kernel/rules.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import { DamagedStateError, HotNodes } from "../hot-nodes.ts";
-import type { Branch } from "../node.ts";
+import { type Branch, PAGE_BYTES_MAX } from "../node.ts";
 import { MemoryNodes } from "../node-store.ts";
 import { Sealing } from "../sealing.ts";
 import { pagesOf, StateTree } from "../state-tree.ts";
 import { checkPage, entriesOf } from "./page-bytes.ts";
-import { PAGE_BYTES_MAX } from "./page-fit.ts";
 
 const RUNS = { numRuns: 50 };
 
@@ -23,6 +23,8 @@ const crowded = (bytes: Uint8Array): string => {
 
 /** Memory that holds next to nothing: whatever can be let go is. */
 const cold = (hashing = digestOf, disk = new ModelDisk()): HotNodes => new HotNodes(hashing, disk, 1);
+
+const trieIn = (nodes: HotNodes): StateTree => new StateTree(nodes, rulesOf({ featureLevel: 9 }));
 
 const key = fc.uint8Array({ maxLength: 2 });
 /** Sizes around what fits into a page. */
@@ -69,7 +71,7 @@ test("is a map", async () => {
   await fc.assert(
     fc.property(history, history, fc.constantFrom(digestOf, crowded), (first, more, hashing) => {
       const nodes = cold(hashing);
-      const tree = new StateTree(nodes);
+      const tree = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, first);
       seal(tree, nodes);
@@ -91,12 +93,12 @@ test("the tree's shape depends on its entries, and not on the order of changes",
     fc.property(history, fc.constantFrom(digestOf, crowded), (steps, hashing) => {
       const nodes = cold(hashing);
       const others = cold(hashing);
-      const tree = new StateTree(nodes);
+      const tree = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, steps.slice(0, 40));
       seal(tree, nodes);
       play(tree, twin, steps.slice(40));
-      const again = new StateTree(others);
+      const again = trieIn(others);
       for (const [hex, bytes] of [...twin].reverse()) again.put(Buffer.from(hex, "hex"), bytes);
       expect(seal(again, others).digest).toBe(seal(tree, nodes).digest);
     }),
@@ -108,7 +110,7 @@ test("pages hold what fits, and two neighbours never what would fit into one", a
   await fc.assert(
     fc.property(history, (steps) => {
       const nodes = cold(crowded);
-      const tree = new StateTree(nodes);
+      const tree = trieIn(nodes);
       play(tree, new Map(), steps);
       for (const page of pagesOf(nodes, tree.capture().root)) {
         const bytes = nodes.peek(page);
@@ -123,13 +125,13 @@ test("an old root stays what it was", async () => {
   await fc.assert(
     fc.property(history, history, (steps, more) => {
       const nodes = cold();
-      const tree = new StateTree(nodes);
+      const tree = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, steps);
       const { root } = tree.capture();
       const then = new Map(twin);
       play(tree, twin, more);
-      const old = new StateTree(nodes);
+      const old = trieIn(nodes);
       old.adopt(root);
       expect(contentOf(old)).toEqual(listOf(then));
     }),
@@ -140,7 +142,7 @@ test("an old root stays what it was", async () => {
 test("the entries whose keys begin with a byte are found without the others", async () => {
   await fc.assert(
     fc.property(history, (steps) => {
-      const tree = new StateTree(cold());
+      const tree = trieIn(cold());
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, steps);
       for (const first of [0, 4, 16, 255]) {
@@ -155,7 +157,7 @@ test("the entries whose keys begin with a byte are found without the others", as
 
 test("a seal costs what has changed: one entry of many thousands is one page and the way to it", () => {
   const nodes = cold();
-  const tree = new StateTree(nodes);
+  const tree = trieIn(nodes);
   for (let i = 0; i < 20_000; i += 1) tree.put(utf8(`account/${i}`), new Uint8Array(100).fill(i));
   expect(seal(tree, nodes).written).toBeGreaterThan(500);
   expect(seal(tree, nodes).written).toBe(0);
@@ -168,7 +170,7 @@ test("a seal costs what has changed: one entry of many thousands is one page and
 test("memory holds no more than it may, and the disk gives back the rest", () => {
   const disk = new ModelDisk();
   const nodes = new HotNodes(digestOf, disk, 200_000);
-  const tree = new StateTree(nodes);
+  const tree = trieIn(nodes);
   for (let i = 0; i < 10_000; i += 1) tree.put(utf8(`account/${i}`), new Uint8Array(100).fill(i));
   const { root } = seal(tree, nodes);
   expect(root.length).toBeGreaterThan(1_000_000);
@@ -177,7 +179,7 @@ test("memory holds no more than it may, and the disk gives back the rest", () =>
     expect(nodes.bytes).toBeLessThanOrEqual(200_000);
   }
   const again = new HotNodes(digestOf, disk, 200_000);
-  const loaded = new StateTree(again);
+  const loaded = trieIn(again);
   loaded.adopt(again.rootAt(root.id));
   expect(again.bytes).toBeLessThan(10_000);
   expect(contentOf(loaded)).toEqual(contentOf(tree));
@@ -188,7 +190,7 @@ test("a node that the disk lost, or gives back as something else, is found out, 
   const nodesOf = (spoil: (disk: ModelDisk) => void): (() => void) => {
     const disk = new ModelDisk();
     const nodes = cold(digestOf, disk);
-    const tree = new StateTree(nodes);
+    const tree = trieIn(nodes);
     for (let i = 0; i < 500; i += 1) tree.put(utf8(`account/${i}`), new Uint8Array(100).fill(i));
     seal(tree, nodes);
     expect(() => nodes.check()).not.toThrow();
@@ -211,7 +213,7 @@ test("a node that the disk lost, or gives back as something else, is found out, 
 
 test("pages in any second spelling are refused", () => {
   const nodes = cold();
-  const tree = new StateTree(nodes);
+  const tree = trieIn(nodes);
   tree.put(utf8("a"), utf8("1"));
   tree.put(utf8("b"), utf8("2"));
   const pages = [...pagesOf(nodes, tree.capture().root)].map((page) => nodes.peek(page));
@@ -229,7 +231,7 @@ test("pages in any second spelling are refused", () => {
 
 test("the digest of a state, which no release may change", () => {
   const nodes = cold();
-  const tree = new StateTree(nodes);
+  const tree = trieIn(nodes);
   for (let i = 0; i < 300; i += 1) tree.put(utf8(`key ${i}`), new Uint8Array(i).fill(i));
   expect(Buffer.from(seal(tree, nodes).digest, "latin1").toString("hex")).toMatchInlineSnapshot(
     `"0f3f530595ae15e44b83e1d380a3f82a1fa84ab029d9e72d303226c3380cd880"`,
@@ -242,7 +244,7 @@ test.each<[string, (tree: StateTree) => Uint8Array | undefined, boolean]>([
   ["scan", (tree) => tree.viewOf(2).scan(new Uint8Array()).entries.at(-1)?.value, true],
   ["a brief get", (tree) => tree.get(utf8("\x02z"), true), false],
 ])("a value outlasts the moves within its page, unless it is brief: %s", (_, read, lasts) => {
-  const tree = new StateTree(cold());
+  const tree = trieIn(cold());
   tree.put(utf8("\x02z"), utf8("kept"));
   for (const change of [() => tree.put(utf8("\x02a"), utf8("other")), () => tree.delete(utf8("\x02a"))]) {
     const view = read(tree);
@@ -256,8 +258,8 @@ test("a checkpoint stays readable while later pages take the buffers of its page
   await fc.assert(
     fc.property(history, history, fc.constantFrom(1, 20_000, 1e6), (first, more, bytesMax) => {
       const nodes = new HotNodes(digestOf, new MemoryNodes(), bytesMax);
-      const tree = new StateTree(nodes);
-      const older = new StateTree(nodes);
+      const tree = trieIn(nodes);
+      const older = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, first);
       older.adopt(seal(tree, nodes).root);
@@ -270,7 +272,7 @@ test("a checkpoint stays readable while later pages take the buffers of its page
 });
 
 test("a long value is copied once, however often its page is divided", () => {
-  const tree = new StateTree(cold(crowded));
+  const tree = trieIn(cold(crowded));
   const copies = vi.spyOn(Uint8Array.prototype, "set");
   for (let i = 0; i < 100; i += 1) tree.put(Uint8Array.of(2, i % 50), new Uint8Array(10_000 * (1 + i)));
   const long = copies.mock.calls.filter(([source]) => source.length >= 10_000).length;

@@ -1,6 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { Branch, decodeRecord, distinct, encodedIn, type Node } from "@destiny/core/state-tree/node";
+import { Branch, type Node } from "@destiny/core/state-tree/node";
+import { childrenInRecord, encodedIn, rootFor } from "@destiny/core/state-tree/node-formats";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -27,7 +28,7 @@ export function digestOfTree({ nodes, root }: StoredTree): Digest {
  */
 export function* exportChunks(header: ExportHeader, tree: StoredTree): Generator<Uint8Array> {
   yield encodeHeader(header);
-  const root = new Branch(0, null, null);
+  const root = rootFor(readNode(tree.nodes, tree.root));
   root.id = tree.root;
   const waiting: Node[] = [root];
   while (waiting.length > 0) {
@@ -41,11 +42,10 @@ function nextFrame(waiting: Node[], { nodes }: StoredTree): Uint8Array {
   const node = waiting.pop() as Node;
   const record = readNode(nodes, node.id);
   if (!(node instanceof Branch)) return record;
-  const { encoded, cells } = decodeRecord(record, node.depth);
-  const children = distinct(cells);
+  const children = childrenInRecord(node, record).map((child) => child.node);
   nodes.prefetch?.(children.map(({ id }) => id));
   waiting.push(...children.reverse());
-  return encoded;
+  return encodedIn(record);
 }
 
 function readNode(nodes: StoredTree["nodes"], id: number): Uint8Array {

@@ -2,10 +2,12 @@ import { invariant } from "../../../kernel/invariant.ts";
 import type { PagedState } from "../../../service/interface/service.ts";
 import type { Entry } from "../../../state-tree/entries.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
-import { Branch, childrenOf, type Node } from "../../../state-tree/node.ts";
+import { Branch, type Node } from "../../../state-tree/node.ts";
 import type { SavedNodes } from "../../../state-tree/node-store.ts";
 import { Sealing } from "../../../state-tree/sealing.ts";
+import type { SortedEntries } from "../../../state-tree/sorted-entries.ts";
 import { type Entries, type Replaced, StateTree, type TreeView } from "../../../state-tree/state-tree.ts";
+import { WatchedEntries } from "../../../state-tree/watched-entries.ts";
 import { MerkleTree } from "../../../wire/merkle.ts";
 import { type Anchor, pageLeaf } from "../../../wire/peers/anchor.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
@@ -59,9 +61,9 @@ export class TreeForm {
   /** The tree's `changedBytes` at the previous slice of sealing. */
   #changedAtSlice = 0;
 
-  constructor(nodes: HotNodes, { clients, epoch, service, direct = [], quota }: StateParts) {
+  constructor(nodes: HotNodes, { clients, epoch, service, direct = [], quota, rules }: StateParts) {
     this.#nodes = nodes;
-    this.#tree = new StateTree(nodes);
+    this.#tree = new StateTree(nodes, rules);
     this.#directParts = quota === undefined ? direct : [...direct, quota];
     this.#service = service;
     const serviceEntries = new PartEntries(this.#tree, Part.Map);
@@ -264,7 +266,7 @@ function idsBelow(nodes: HotNodes, root: Branch): Float64Array {
 /** Visits a node, and its descendants if `visit` returns true. */
 function walk(nodes: HotNodes, node: Node, visit: (node: Node) => boolean): void {
   if (!visit(node) || !(node instanceof Branch)) return;
-  for (const [, child] of childrenOf(nodes.cellsOf(node), node.depth)) walk(nodes, child, visit);
+  for (const child of nodes.peekChildren(node)) walk(nodes, child.node, visit);
 }
 
 /**
@@ -277,6 +279,8 @@ export class PartEntries implements Entries {
   onWrite: ((key: Uint8Array, value: Uint8Array | undefined) => void) | null = null;
   readonly #tree: StateTree;
   readonly #part: Part;
+  /** The tree's sorted entries as the watchers see them. */
+  #watched: WatchedEntries | null = null;
 
   constructor(tree: StateTree, part: Part) {
     this.#tree = tree;
@@ -284,6 +288,14 @@ export class PartEntries implements Entries {
     this.tree = tree.viewOf(part);
     this.ordered = part === Part.Map ? tree.ordered : undefined;
   }
+
+  readonly sorted = (): SortedEntries | undefined => {
+    const entries = this.#tree.sortedEntries;
+    if (entries === undefined) return undefined;
+    if (this.#watched?.entries !== entries)
+      this.#watched = new WatchedEntries(entries, this, this.#tree.ordered);
+    return this.#watched;
+  };
 
   get(key: Uint8Array, isBrief?: boolean): Uint8Array | undefined {
     return this.#tree.get(this.#keyOf(key), isBrief);

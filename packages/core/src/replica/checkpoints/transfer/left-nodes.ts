@@ -1,6 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { unlessFailing } from "../../../kernel/thrown.ts";
-import { Branch, childrenOf, decodeRecord, isBranchRecord } from "../../../state-tree/node.ts";
+import { Branch } from "../../../state-tree/node.ts";
+import { childrenInRecord, encodedIn, isBranchRecord, rootFor } from "../../../state-tree/node-formats.ts";
 import type { NodeStore } from "../../../state-tree/node-store.ts";
 import type { Hash } from "../../../wire/value.ts";
 
@@ -53,12 +54,11 @@ function readBranches(
 }
 
 function readBranch(id: number, bytes: Uint8Array, hash: Hash): LeftBranch {
-  const { encoded, cells } = decodeRecord(bytes, 0);
-  const children = [...childrenOf(cells, 0)].map(([, node]) => node);
+  const children = childrenInRecord(rootFor(bytes), bytes).map(({ node }) => node);
   const [branches, pages] = [true, false].map((isBranch) =>
     children
       .filter((node) => node instanceof Branch === isBranch)
       .map((node): LeftNode => ({ id: node.id, digest: node.digest as Digest })),
   ) as [LeftNode[], LeftNode[]];
-  return { id, digest: hash(encoded), pages, branches };
+  return { id, digest: hash(encodedIn(bytes)), pages, branches };
 }

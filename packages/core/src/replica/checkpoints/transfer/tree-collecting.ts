@@ -1,22 +1,8 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { InvariantViolation, present } from "../../../kernel/invariant.ts";
-import { type HotNodes, measure } from "../../../state-tree/hot-nodes.ts";
-import { ORDERED_CELL, ORDERED_DEPTH } from "../../../state-tree/level-9/ordered/branch-bytes.ts";
-import { checkPage, EMPTY_PAGE } from "../../../state-tree/level-9/page-bytes.ts";
-import {
-  BRANCH_BITS,
-  Branch,
-  type ChildSummary,
-  cellsFor,
-  decodeBranch,
-  distinct,
-  encodeBranch,
-  encodeRecord,
-  type Node,
-  Page,
-  place,
-  stubOf,
-} from "../../../state-tree/node.ts";
+import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
+import { type Branch, type Child, measure, Page } from "../../../state-tree/node.ts";
+import { checkPage, recordOf, rootFor } from "../../../state-tree/node-formats.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
 import {
   FetchNodes,
@@ -26,9 +12,9 @@ import {
   type StatePages,
 } from "../../../wire/peers/state-transfer.ts";
 import { DecodeError } from "../../../wire/reader.ts";
+import { isBlank, LocalTree, type ReceivedBranch } from "./local-tree.ts";
+import { placeBelow, ROOT_PLACE } from "./node-places.ts";
 
-/** Estimated size of a branch, used to fill requests. The exact size is unknown until the branch arrives. */
-const BRANCH_BYTES = 700;
 /**
  * The bytes of nodes that one request asks for. The rest is room for their lengths, because a link copies a
  * frame above 1 MiB three more times.
@@ -36,7 +22,7 @@ const BRANCH_BYTES = 700;
 const TASK_BYTES_MAX = NODES_BYTES_MAX - 8 * PIECES_MAX;
 
 /** A branch whose subtree is incomplete. */
-interface IncompleteBranch {
+interface IncompleteBranch extends ReceivedBranch {
   readonly branch: Branch;
   /** Number of children whose subtrees are not completely on the disk. */
   left: number;
@@ -47,12 +33,8 @@ interface IncompleteBranch {
 interface MissingNode {
   readonly place: NodePlace;
   readonly digest: Digest;
-  /** The stub in the parent branch that the fetched data fills in. */
-  readonly node: Node;
-  /** Size of the node itself, without its descendants. */
-  readonly bytes: number;
-  /** The nodes of local trees at the same position, or the page that covers this position in such a tree. */
-  readonly others: readonly Node[];
+  /** What the parent says about the node; null for the root. */
+  readonly child: Child | null;
   readonly parent: IncompleteBranch | null;
   isHere: boolean;
 }
@@ -96,7 +78,10 @@ export class TreeCollecting {
   readonly written: number[];
   readonly #seq: number;
   readonly #nodes: HotNodes;
-  readonly #root: Branch;
+  /** Null until its bytes have arrived, which tell its kind. */
+  #root: Branch | null = null;
+  readonly #incomplete = new Map<Branch, IncompleteBranch>();
+  readonly #localTrees: LocalTree[];
   readonly #reusableIds: Map<Digest, number>;
   /** Whether the download began without any local nodes to reuse. */
   readonly #isNew: boolean;
@@ -107,28 +92,18 @@ export class TreeCollecting {
   constructor({ anchor, nodes, own, before, left }: TreeCollectingOptions) {
     this.#seq = anchor.seq;
     this.#nodes = nodes;
-    const [digest] = anchor.path;
-    this.#root = new Branch(0, null, null);
-    this.#root.digest = present(digest, "the path from the orderer's part leads past the tree");
-    const others: Node[] = own === null ? [] : [own];
-    if (before !== null) others.push(before.#root);
+    const digest = present(anchor.path[0], "the path from the orderer's part leads past the tree");
+    this.#localTrees = own === null ? [] : [new LocalTree(nodes, own)];
+    if (before !== null && before.#root !== null)
+      this.#localTrees.push(new LocalTree(nodes, before.#root, before.#incomplete));
     this.written = before?.written ?? [...(left?.ids ?? [])];
     this.#reusableIds = before === null ? (left?.found ?? new Map()) : before.#reusableIds;
-    this.#isNew = others.length === 0 && this.written.length === 0;
-    const root: MissingNode = {
-      place: { depth: 0, path: "" },
-      digest: this.#root.digest,
-      node: this.#root,
-      bytes: BRANCH_BYTES,
-      others: others.filter(isHere),
-      parent: null,
-      isHere: false,
-    };
-    this.opening = { nodes: [root] };
+    this.#isNew = own === null && before === null && this.written.length === 0;
+    this.opening = { nodes: [{ place: ROOT_PLACE, digest, child: null, parent: null, isHere: false }] };
   }
 
   get complete(): boolean {
-    return this.#root.id > 0;
+    return this.#root !== null && this.#root.id > 0;
   }
 
   /** Pages fetched and pages to fetch; 0 of 0 while the total is unknown. */
@@ -146,7 +121,7 @@ export class TreeCollecting {
 
   /** The root of the fetched tree, whose nodes are all on the disk. Valid only when {@link complete}. */
   get root(): Branch {
-    return this.#root;
+    return present(this.#root, "a complete download has a root");
   }
 
   request({ nodes }: Task, ticket: number): FetchNodes {
@@ -163,14 +138,9 @@ export class TreeCollecting {
       const digest = answer.pieceDigests?.[at] ?? this.#nodes.hash(bytes);
       if (digest !== node.digest) return { culprit: from, next: groupIntoTasks(found) };
       node.isHere = true;
-      if (node.node instanceof Page) this.#onPage(node, node.node, bytes);
-      else
-        this.#fillBranch(
-          node.node,
-          decodeCertified(() => decodeBranch(bytes, node.place.depth)),
-          node,
-          found,
-        );
+      if (node.child?.node instanceof Page) this.#onPage(node, node.child.node, bytes);
+      // A piece is a view into its whole message.
+      else this.#onBranch(node, new Uint8Array(bytes), found);
     }
     return { culprit: null, next: groupIntoTasks(found) };
   }
@@ -188,72 +158,46 @@ export class TreeCollecting {
     this.#completeChild(parent);
   }
 
-  /** Fills in the children of a branch, reusing local nodes, and adds the missing nodes to `found`. */
-  #fillBranch(
-    branch: Branch,
-    children: readonly ChildSummary[],
-    missing: Pick<MissingNode, "place" | "others" | "parent">,
-    found: MissingNode[],
-  ): void {
-    const cells = cellsFor(children);
-    branch.cells = cells;
-    const { depth, path } = missing.place;
-    const opened: IncompleteBranch = { branch, left: 1, parent: missing.parent };
-    for (const child of children) {
-      const others =
-        child.bound === undefined
-          ? this.#localNodesInCell(missing.others, child.cell)
-          : this.#localNodesAt(missing.others, child.bound);
-      const same = others.find((other) => other.id > 0 && isSame(other, child));
-      const node = same === undefined ? this.#stubOf(child) : reused(same, child);
-      place(cells, depth, child.cell, node);
-      if (node.id > 0) continue;
-      opened.left += 1;
-      this.#expandOrRequest(
-        child,
-        { node, others, parent: opened, place: placeOf(path, depth, child) },
-        found,
+  /** Reuses local nodes for the children of a branch, and adds the missing nodes to `found`. */
+  #onBranch({ place, digest, child, parent }: MissingNode, encoded: Uint8Array, found: MissingNode[]): void {
+    const branch = (child?.node as Branch | undefined) ?? rootFor(encoded);
+    const children = decodeCertified(() => branch.decode(encoded, child?.bound));
+    const opened: IncompleteBranch = { branch, encoded, children, left: 1, parent };
+    this.#incomplete.set(branch, opened);
+    if (child === null) {
+      this.#root = branch;
+      branch.digest = digest;
+      measure(
+        branch,
+        children.map(({ node }) => node),
       );
+      this.#pages += branch.pages;
     }
-    measure(branch, cells);
-    if (missing.parent === null) this.#pages += branch.pages;
-    for (const node of distinct(cells)) if (node.id > 0) this.#pages -= node.pages;
+    for (const each of children) this.#reuseOrRequest(each, placeBelow(place, each), opened, found);
     this.#completeChild(opened);
   }
 
-  /**
-   * Creates the stub of a child, linked to a node left by an earlier transfer if one matches. Empty pages are
-   * not reused, because one digest may occur at several positions.
-   */
-  #stubOf(child: ChildSummary): Node {
-    const node = stubOf(child);
-    const id = child.length > EMPTY_PAGE.length ? this.#reusableIds.get(child.digest) : undefined;
-    if (id === undefined) return node;
-    this.#reusableIds.delete(child.digest);
-    node.id = id;
-    return node;
+  #reuseOrRequest(child: Child, place: NodePlace, parent: IncompleteBranch, found: MissingNode[]): void {
+    const { node } = child;
+    const equals = this.#localTrees.map((tree) => tree.find(child));
+    node.id = equals.find((equal) => equal !== undefined && "id" in equal)?.id ?? this.#takeLeftId(child);
+    if (node.id > 0) {
+      this.#pages -= node.pages;
+      return;
+    }
+    parent.left += 1;
+    const missing = { place, digest: node.digest as Digest, child, parent, isHere: false };
+    const received = equals.find((equal) => equal !== undefined && "encoded" in equal);
+    if (received === undefined) found.push(missing);
+    else this.#onBranch(missing, received.encoded, found);
   }
 
-  /**
-   * Handles a child with an incomplete subtree: expands it if it is a locally known branch, else requests it.
-   */
-  #expandOrRequest(
-    child: ChildSummary,
-    fields: Pick<MissingNode, "node" | "others" | "parent" | "place">,
-    found: MissingNode[],
-  ): void {
-    const { digest } = child;
-    const { place, node, others, parent } = fields;
-    const known = others.find((other) => other.digest === digest);
-    if (known instanceof Branch)
-      return this.#fillBranch(
-        fields.node as Branch,
-        decodeBranch(encodeBranch(this.#nodes.cellsOf(known), known.depth), known.depth),
-        fields,
-        found,
-      );
-    const bytes = bytesOf(child);
-    found.push({ place, digest, node, bytes, others, parent, isHere: false });
+  /** The id of an equal node that an interrupted transfer has left on the disk, or 0. */
+  #takeLeftId(child: Child): number {
+    const digest = child.node.digest as Digest;
+    const id = isBlank(child) ? undefined : this.#reusableIds.get(digest);
+    if (id !== undefined) this.#reusableIds.delete(digest);
+    return id ?? 0;
   }
 
   /** Counts one child as complete. Writes each ancestor that becomes complete to the disk. */
@@ -261,70 +205,13 @@ export class TreeCollecting {
     for (let opened = from; opened !== null; opened = opened.parent) {
       opened.left -= 1;
       if (opened.left > 0) return;
-      const { branch } = opened;
-      this.#nodes.deposit(branch, encodeRecord(branch.cells as Node[], branch.depth).record);
+      const { branch, encoded, children } = opened;
+      const ids = children.map(({ node }) => node.id);
+      this.#nodes.deposit(branch, recordOf(encoded, ids));
+      this.#incomplete.delete(branch);
       this.written.push(branch.id);
     }
   }
-
-  /** The nodes that the local trees have in one cell of a branch. */
-  #localNodesInCell(others: readonly Node[], cell: number): readonly Node[] {
-    if (others.length === 0) return others;
-    return others
-      .map((other) => (other instanceof Page ? other : (this.#nodes.cellsOf(other)[cell] as Node)))
-      .filter(isHere);
-  }
-
-  /**
-   * The roots of the local ordered trees, which are among `others`, and all their nodes above a bound. A node
-   * keeps its bound when its position changes.
-   */
-  #localNodesAt(others: readonly Node[], bound: string): readonly Node[] {
-    const found = others.filter((other) => other instanceof Branch && other.depth !== ORDERED_DEPTH);
-    for (const node of found) {
-      const child =
-        node instanceof Branch && this.#nodes.cellsOf(node).findLast((each) => each.bound <= bound);
-      if (child && isHere(child)) found.push(child);
-    }
-    return found;
-  }
-}
-
-/** Whether a node is on the disk, or is a branch whose children are known. */
-function isHere(node: Node): boolean {
-  return node.id > 0 || (node instanceof Branch && node.cells !== null);
-}
-
-/**
- * Whether a local node can be reused as this child. An empty page must also match in depth, because it may
- * correspond to several positions, each of which needs its own node.
- */
-function isSame(other: Node, { digest, depth, length }: ChildSummary): boolean {
-  return other.digest === digest && (other.depth === depth || length > EMPTY_PAGE.length);
-}
-
-/** Adapts a local node for reuse: an identical node may have another depth or bound in the new tree. */
-function reused(node: Node, child: ChildSummary): Node {
-  if (node.depth === child.depth && node.bound === (child.bound ?? "")) return node;
-  return Object.assign(stubOf(child), { id: node.id });
-}
-
-/** The size of a node, or more. The root of the ordered tree has no stated size, so it is requested alone. */
-function bytesOf({ isBranch, length, branchBytes = BRANCH_BYTES, depth, cell }: ChildSummary): number {
-  if (!isBranch) return length;
-  return depth === BRANCH_BITS && cell === ORDERED_CELL ? NODES_BYTES_MAX : branchBytes;
-}
-
-/** The position in the tree of a child of the branch at `path` and `above`. */
-function placeOf(path: string, above: number, child: ChildSummary): NodePlace {
-  const depth = child.depth === ORDERED_DEPTH ? above + BRANCH_BITS : child.depth;
-  return { depth, path: extend(path, above, child.cell).slice(0, Math.ceil(depth / 8)) };
-}
-
-/** Appends the four bits of a cell index to the path of a branch. */
-function extend(path: string, depth: number, cell: number): string {
-  if (depth % 8 === 0) return path + String.fromCharCode(cell << 4);
-  return path.slice(0, -1) + String.fromCharCode(path.charCodeAt(path.length - 1) | cell);
 }
 
 /** Groups the missing nodes into requests that respect the limits on count and size. */
@@ -333,13 +220,14 @@ function groupIntoTasks(found: readonly MissingNode[]): readonly Task[] {
   let nodes: MissingNode[] = [];
   let bytes = 0;
   for (const missing of found) {
-    if (nodes.length === PIECES_MAX || (nodes.length > 0 && bytes + missing.bytes > TASK_BYTES_MAX)) {
+    const size = missing.child?.bytes ?? 0;
+    if (nodes.length === PIECES_MAX || (nodes.length > 0 && bytes + size > TASK_BYTES_MAX)) {
       tasks.push({ nodes });
       nodes = [];
       bytes = 0;
     }
     nodes.push(missing);
-    bytes += missing.bytes;
+    bytes += size;
   }
   return nodes.length > 0 ? [...tasks, { nodes }] : tasks;
 }

@@ -1,15 +1,15 @@
 import type { Port } from "../../../effects/port.ts";
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
-import { ORDERED_DEPTH } from "../../../state-tree/level-9/ordered/branch-bytes.ts";
-import { type EntryProof, orderedProofOf, proofOf } from "../../../state-tree/level-9/proof.ts";
-import { BRANCH_BITS, Branch, cellOf, type Node } from "../../../state-tree/node.ts";
+import { Branch, type Node } from "../../../state-tree/node.ts";
+import { type Proven, prove } from "../../../state-tree/proof.ts";
 import {
   type FetchNodes,
   NODES_BYTES_MAX,
   type NodePlace,
   StatePages,
 } from "../../../wire/peers/state-transfer.ts";
+import { childOnPath } from "./node-places.ts";
 
 /**
  * Nodes that are read and verified in one slice of an answer. A command needs about ten consecutive events
@@ -83,14 +83,9 @@ export class TreeSnapshot {
     return true;
   }
 
-  /** Builds the Merkle proof for a key of the tree. */
-  prove(key: Uint8Array): EntryProof {
-    return proofOf(this.#nodes, this.#root, key);
-  }
-
-  /** Builds the Merkle proof for a key of the ordered tree. */
-  proveOrdered(key: Uint8Array): Uint8Array[] {
-    return orderedProofOf(this.#nodes, this.#root, key);
+  /** The values of keys of the tree, with their Merkle proof. */
+  prove(keys: readonly Uint8Array[]): Proven {
+    return prove(this.#nodes, this.#root, keys);
   }
 
   /**
@@ -98,21 +93,20 @@ export class TreeSnapshot {
    * branches of one level are read from the disk in parallel.
    */
   #find(places: readonly NodePlace[]): readonly Node[] | null {
-    const walks = places.map((place) => ({ place, node: this.#root as Node | undefined, depth: 0 }));
+    const walks = places.map((place) => ({ place, node: this.#root as Node, depth: 0 }));
     const goesOn = ({ place, node, depth }: (typeof walks)[0]) =>
       node instanceof Branch && depth < place.depth;
     for (let above = walks.filter(goesOn); above.length > 0; above = above.filter(goesOn)) {
       const branches = [...new Set(above.map(({ node }) => node as Branch))];
       this.#nodes.prefetch(branches);
-      const cells = new Map(branches.map((branch) => [branch, this.#nodes.peekCells(branch)]));
+      const children = new Map(branches.map((branch) => [branch, this.#nodes.peekChildren(branch)]));
       for (const walk of above) {
-        walk.node = cells.get(walk.node as Branch)?.[cellOf(walk.place.path, walk.depth)];
-        if (walk.node === undefined) return null;
-        walk.depth = walk.node.depth === ORDERED_DEPTH ? walk.depth + BRANCH_BITS : walk.node.depth;
+        const child = childOnPath(children.get(walk.node as Branch) ?? [], walk.place.path, walk.depth);
+        if (child === undefined) return null;
+        walk.node = child.node;
+        walk.depth += child.bits;
       }
     }
-    return walks.every(({ place, depth }) => depth === place.depth)
-      ? walks.map(({ node }) => node as Node)
-      : null;
+    return walks.every(({ place, depth }) => depth === place.depth) ? walks.map(({ node }) => node) : null;
   }
 }

@@ -1,11 +1,12 @@
 import type { PagedState } from "../../../service/interface/service.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
+import type { ORDERED_PART } from "../../../state-tree/tree-content.ts";
 import { writeClient } from "../../../wire/clients/client-id.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import type { ClientTable } from "../clients/client-table.ts";
 
-/** First byte of every key in the tree: the part of the state that the entry belongs to. 15 is `ORDERED_CELL`. */
+/** First byte of every key in the tree: the part of the state that the entry belongs to. 15 is `ORDERED_PART`. */
 export const Part = {
   /** The client table, with one record per client. */
   Clients: 1,
@@ -33,7 +34,7 @@ export const Part = {
 export type Part = (typeof Part)[keyof typeof Part];
 
 /** Prefixes a key with the byte of its part. */
-export function partKey(part: Part, key: Uint8Array): Uint8Array {
+export function partKey(part: Part | typeof ORDERED_PART, key: Uint8Array): Uint8Array {
   const full = new Uint8Array(1 + key.length);
   full[0] = part;
   full.set(key, 1);

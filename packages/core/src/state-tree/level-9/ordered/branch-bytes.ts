@@ -3,6 +3,7 @@ import type { Digest } from "../../../kernel/ids.ts";
 import { Leaf } from "../../../wire/merkle.ts";
 import { DecodeError, type Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
+import { charactersOf } from "../../node.ts";
 import { NO_SUMS, type Sums } from "../../totals.ts";
 
 /** The cell of the state tree's root that holds the root of the ordered tree, from its first write on. */
@@ -52,7 +53,7 @@ export function readOrderedBranch(input: Reader): OrderedChild[] {
     const pages = input.u32();
     const branchBytes = input.u32();
     const count = input.u48();
-    const bound = boundOf(input.raw(input.u16()));
+    const bound = charactersOf(input.raw(input.u16()));
     const sums = readSums(input);
     const isBranch = branchBytes > 0;
     children.push({
@@ -72,11 +73,6 @@ export function readOrderedBranch(input: Reader): OrderedChild[] {
   return children;
 }
 
-/** A key as a bound. */
-export function boundOf(key: Uint8Array): string {
-  return String.fromCharCode.apply(null, key as unknown as number[]);
-}
-
 function writeCharacters(out: Writer, text: string): Writer {
   out.u16(text.length);
   for (let at = 0; at < text.length; at += 1) out.u8(text.charCodeAt(at));
@@ -87,7 +83,7 @@ function readSums(input: Reader): Sums {
   const length = input.u8();
   if (length === 0) return NO_SUMS;
   return Array.from({ length }, () => {
-    const text = boundOf(input.raw(input.u16()));
+    const text = charactersOf(input.raw(input.u16()));
     if (!/^-?\d{1,80}$/.test(text)) throw new DecodeError("a sum that is no number");
     return BigInt(text);
   });

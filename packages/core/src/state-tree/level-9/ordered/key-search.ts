@@ -1,5 +1,6 @@
+import { charactersOf } from "../../node.ts";
 import { endOf, FIRST, HEAD_BYTES, keyLength } from "../page-bytes.ts";
-import { boundOf, ORDERED_KEY_BYTES_MAX } from "./branch-bytes.ts";
+import { ORDERED_KEY_BYTES_MAX } from "./branch-bytes.ts";
 
 const GROUP_ENTRIES = 5;
 
@@ -90,7 +91,7 @@ export class KeySearch {
 /** The index of the child to which a key belongs, for a branch at any level. */
 export function childFor(children: Children, key: Uint8Array): number {
   // No bound is longer, so further bytes cannot change the answer.
-  const text = boundOf(key.subarray(0, ORDERED_KEY_BYTES_MAX));
+  const text = charactersOf(key.subarray(0, ORDERED_KEY_BYTES_MAX));
   return Math.max(
     0,
     children.findLastIndex(({ bound }) => bound <= text),

@@ -1,10 +1,10 @@
 // How a page of the ordered tree is split and joined. The places of the cuts are part of the state's digest.
 import { Leaf } from "../../../wire/merkle.ts";
+import { charactersOf } from "../../node.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "../../totals.ts";
 import { endOf, FIRST, keyAt, startOfValue } from "../page-bytes.ts";
 import { fits } from "../page-fit.ts";
 import { newDraft } from "../workspace.ts";
-import { boundOf } from "./branch-bytes.ts";
 
 /** Rising keys fill a page up to this size, which leaves its values room to grow. */
 const FILLED_BYTES = 3_800;
@@ -33,7 +33,7 @@ export function splitPage({ bound, bytes }: Piece, added?: number): Piece[] {
   const shortest = keyAt(bytes, cut).subarray(0, commonLength(bytes, last, cut) + 1);
   return [
     { bound, bytes: pageWith(bytes.subarray(FIRST, cut)) },
-    { bound: boundOf(shortest), bytes: pageWith(bytes.subarray(cut)) },
+    { bound: charactersOf(shortest), bytes: pageWith(bytes.subarray(cut)) },
   ].flatMap((piece) => (fits(piece.bytes) ? piece : splitPage(piece)));
 }
 

@@ -1,9 +1,9 @@
 // Reads of ranges of the ordered tree.
 import type { OrderedRange } from "../../entries.ts";
 import type { HotNodes } from "../../hot-nodes.ts";
-import { Branch, type Node } from "../../node.ts";
 import { addTo, NO_SUMS, type Total } from "../../totals.ts";
 import { endOf, FIRST, keyAt } from "../page-bytes.ts";
+import { cellsOf, TrieBranch, type TrieNode } from "../trie-node.ts";
 import { KeySearch } from "./key-search.ts";
 import { addEntries } from "./ordered-page.ts";
 
@@ -14,7 +14,7 @@ const LIMITS_AHEAD = 4;
 type Ends = readonly [from: KeySearch | undefined, to: KeySearch | undefined];
 
 /** The keys of a range, as brief views. */
-export function keysInRange(nodes: HotNodes, root: Branch, range: OrderedRange): Uint8Array[] {
+export function keysInRange(nodes: HotNodes, root: TrieBranch, range: OrderedRange): Uint8Array[] {
   const keys: Uint8Array[] = [];
   const ends: Ends = [new KeySearch(range.from), new KeySearch(range.to)];
   for (const [page, [start, end]] of pagesBetween(nodes, root, ends, range)) {
@@ -30,44 +30,44 @@ export function keysInRange(nodes: HotNodes, root: Branch, range: OrderedRange):
 
 function* pagesBetween(
   nodes: HotNodes,
-  node: Node,
+  node: TrieNode,
   ends: Ends,
   range: OrderedRange,
 ): Generator<[Uint8Array, Ends]> {
-  if (!(node instanceof Branch)) return yield [nodes.bytesOf(node), ends];
+  if (!(node instanceof TrieBranch)) return yield [nodes.bytesOf(node), ends];
   const [start, end] = ends;
-  const cells = nodes.cellsOf(node);
+  const cells = cellsOf(nodes, node);
   const first = start?.childIn(node, cells) ?? 0;
   const last = end?.childIn(node, cells) ?? cells.length - 1;
   if (last > first && nodes.readsAhead) nodes.prefetch(childrenAhead(cells.slice(first, last + 1), range));
   for (let step = 0; step <= last - first; step += 1) {
     const cell = range.reverse ? last - step : first + step;
     const cutting: Ends = [cell === first ? start : undefined, cell === last ? end : undefined];
-    yield* pagesBetween(nodes, cells[cell] as Node, cutting, range);
+    yield* pagesBetween(nodes, cells[cell] as TrieNode, cutting, range);
   }
 }
 
 /** The children that a range reads first. It may need only one key of the very first, whose keys therefore do not count. */
-function childrenAhead(children: Node[], { reverse, limit }: OrderedRange): Node[] {
+function childrenAhead(children: TrieNode[], { reverse, limit }: OrderedRange): TrieNode[] {
   if (reverse) children.reverse();
   let end = 1;
   for (let keys = 0; end < children.length && keys < LIMITS_AHEAD * limit; end += 1) {
-    const child = children[end] as Node;
+    const child = children[end] as TrieNode;
     keys += child.count;
   }
   return children.slice(0, end);
 }
 
 /** The total of all entries whose keys are below this key. Reads one page. */
-export function totalBelow(nodes: HotNodes, root: Branch, key: Uint8Array, withSums: boolean): Total {
+export function totalBelow(nodes: HotNodes, root: TrieBranch, key: Uint8Array, withSums: boolean): Total {
   const total = { count: 0, sums: NO_SUMS };
   const search = new KeySearch(key);
-  let node: Node = root;
-  while (node instanceof Branch) {
-    const cells = nodes.cellsOf(node);
+  let node: TrieNode = root;
+  while (node instanceof TrieBranch) {
+    const cells = cellsOf(nodes, node);
     const cell = search.childIn(node, cells);
     for (const { count, sums } of cells.slice(0, cell)) addTo(total, count, withSums ? sums : NO_SUMS);
-    node = cells[cell] as Node;
+    node = cells[cell] as TrieNode;
   }
   const page = nodes.bytesOf(node);
   addEntries(total, page, search.offsetIn(page), withSums);

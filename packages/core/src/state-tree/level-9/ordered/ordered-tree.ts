@@ -1,13 +1,14 @@
 import { invariant } from "../../../kernel/invariant.ts";
-import type { OrderedEntries, OrderedRange, WriteWatcher } from "../../entries.ts";
+import type { OrderedEntries, OrderedRange } from "../../entries.ts";
 import type { HotNodes } from "../../hot-nodes.ts";
-import { Branch, CELLS, type Node, PAGE_BYTES_LIMIT, Page } from "../../node.ts";
+import { PAGE_BYTES_LIMIT, PAGE_BYTES_MAX } from "../../node.ts";
 import { viewOf } from "../../page-memory.ts";
 import { prefetchKeys } from "../../read-ahead.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "../../totals.ts";
 import type { TreeChanges } from "../../tree-changes.ts";
 import { changed, EMPTY_PAGE, endOf, FIRST, startOfValue, valueAt } from "../page-bytes.ts";
-import { fits, PAGE_BYTES_MAX } from "../page-fit.ts";
+import { fits } from "../page-fit.ts";
+import { CELLS, cellsOf, TrieBranch, type TrieNode, TriePage } from "../trie-node.ts";
 import { discardDrafts } from "../workspace.ts";
 import { ORDERED_DEPTH, ORDERED_KEY_BYTES_MAX } from "./branch-bytes.ts";
 import { childFor, KeySearch } from "./key-search.ts";
@@ -22,9 +23,9 @@ const JOINED_BYTES_MAX = 0.75 * PAGE_BYTES_MAX;
 /** The root of an ordered tree, which the state tree holds. */
 export interface OrderedRoot {
   /** Undefined before the first write. */
-  current(): Branch | undefined;
+  current(): TrieBranch | undefined;
   /** The root as a writable branch, which has no children before the first write. */
-  writable(): Branch;
+  writable(): TrieBranch;
 }
 
 /**
@@ -35,7 +36,6 @@ export interface OrderedRoot {
 export class OrderedTree implements OrderedEntries {
   /** The size of the entries, with their headers. */
   bytes = 0;
-  onWrite: WriteWatcher | null = null;
   readonly #nodes: HotNodes;
   readonly #changes: TreeChanges;
   readonly #root: OrderedRoot;
@@ -50,9 +50,9 @@ export class OrderedTree implements OrderedEntries {
 
   get(key: Uint8Array): Uint8Array | undefined {
     const search = new KeySearch(key);
-    let node: Node | undefined = this.#root.current();
-    while (node instanceof Branch) {
-      const cells = this.#nodes.cellsOf(node);
+    let node: TrieNode | undefined = this.#root.current();
+    while (node instanceof TrieBranch) {
+      const cells = cellsOf(this.#nodes, node);
       node = cells[search.childIn(node, cells)];
     }
     if (node === undefined) return undefined;
@@ -63,7 +63,11 @@ export class OrderedTree implements OrderedEntries {
 
   readAhead(keys: () => readonly Uint8Array[]): void {
     const root = this.#nodes.readsAhead ? this.#root.current() : undefined;
-    if (root !== undefined) prefetchKeys(this.#nodes, root, keys(), (key) => new KeySearch(key));
+    if (root === undefined) return;
+    prefetchKeys<TrieBranch>(this.#nodes, root, keys(), (key) => {
+      const search = new KeySearch(key);
+      return (branch) => branch.cells?.[search.childIn(branch, branch.cells)] as TrieNode;
+    });
   }
 
   put(key: Uint8Array, value: Uint8Array): boolean {
@@ -94,38 +98,38 @@ export class OrderedTree implements OrderedEntries {
   }
 
   #write(key: Uint8Array, value: Uint8Array | undefined): void {
-    this.onWrite?.(key, value);
     discardDrafts();
     const root = this.#root.writable();
-    const cells = root.cells as Node[];
+    const cells = root.cells as TrieNode[];
     if (cells.length === 0) cells.push(this.#pageOf({ bound: "", bytes: EMPTY_PAGE }));
     this.#writeBelow(root, new KeySearch(key), value);
     if (cells.length > CELLS) replace(root, 0, cells.length, this.#branchesOver(cells, key));
-    else if (cells.length === 1 && cells[0] instanceof Branch) replace(root, 0, 1, this.#dissolve(cells[0]));
+    else if (cells.length === 1 && cells[0] instanceof TrieBranch)
+      replace(root, 0, 1, this.#dissolve(cells[0]));
   }
 
   /** Writes below a writable branch. The caller mends a branch with too many or too few children. */
-  #writeBelow(parent: Branch, search: KeySearch, value: Uint8Array | undefined): void {
-    const cells = parent.cells as Node[];
+  #writeBelow(parent: TrieBranch, search: KeySearch, value: Uint8Array | undefined): void {
+    const cells = parent.cells as TrieNode[];
     const cell = search.childIn(parent, cells);
-    const child = cells[cell] as Node;
-    if (child instanceof Page) return this.#writePage(parent, cell, search, value);
+    const child = cells[cell] as TrieNode;
+    if (child instanceof TriePage) return this.#writePage(parent, cell, search, value);
     const branch = this.#changes.writable(child);
-    const children = branch.cells as Node[];
+    const children = branch.cells as TrieNode[];
     cells[cell] = branch;
     this.#writeBelow(branch, search, value);
     addTo(branch, this.#added.count, this.#added.sums);
     if (children.length > CELLS) replace(parent, cell, 1, this.#branchesOver(children, search.key));
     else if (children.length < CHILDREN_MIN) {
       const first = Math.max(0, cell - 1);
-      const joined = cells.slice(first, first + 2).flatMap((each) => this.#dissolve(each as Branch));
+      const joined = cells.slice(first, first + 2).flatMap((each) => this.#dissolve(each as TrieBranch));
       replace(parent, first, 2, this.#branchesOver(joined, search.key));
     }
   }
 
-  #writePage(parent: Branch, cell: number, search: KeySearch, value: Uint8Array | undefined): void {
-    const cells = parent.cells as Node[];
-    const page = this.#changes.writablePage(cells[cell] as Page);
+  #writePage(parent: TrieBranch, cell: number, search: KeySearch, value: Uint8Array | undefined): void {
+    const cells = parent.cells as TrieNode[];
+    const page = this.#changes.writablePage(cells[cell] as TriePage);
     cells[cell] = page;
     const before = viewOf(page);
     const found = search.entryIn(before);
@@ -157,11 +161,11 @@ export class OrderedTree implements OrderedEntries {
   }
 
   /** Joins a page with the next page if one is empty or both are small. Returns whether they were joined. */
-  #joinPages(parent: Branch, first: number): boolean {
-    const cells = parent.cells as Node[];
+  #joinPages(parent: TrieBranch, first: number): boolean {
+    const cells = parent.cells as TrieNode[];
     if (first < 0 || first + 1 >= cells.length) return false;
-    const left = cells[first] as Page;
-    const right = cells[first + 1] as Page;
+    const left = cells[first] as TriePage;
+    const right = cells[first + 1] as TriePage;
     if (left.count > 0 && right.count > 0 && left.length + right.length > JOINED_BYTES_MAX) return false;
     const bytes = pageWith(
       this.#nodes.bytesOf(left).subarray(FIRST),
@@ -172,33 +176,39 @@ export class OrderedTree implements OrderedEntries {
     return true;
   }
 
-  #pageOf({ bound, bytes }: Piece): Page {
-    const page = this.#changes.newPage(ORDERED_DEPTH, bytes);
+  #pageOf({ bound, bytes }: Piece): TriePage {
+    const page = new TriePage(ORDERED_DEPTH, 0, this.#changes.owner);
+    this.#changes.setBytes(page, bytes);
     page.bound = bound;
     addEntries(page, bytes);
     return page;
   }
 
   /** One new branch with these children, or two. After a write to the last child, the first branch gets most. */
-  #branchesOver(children: Node[], written: Uint8Array): Branch[] {
+  #branchesOver(children: TrieNode[], written: Uint8Array): TrieBranch[] {
     const { length } = children;
     const cut = childFor(children, written) === length - 1 ? CELLS + 1 - CHILDREN_MIN : length >> 1;
     return (length <= CELLS ? [children] : [children.slice(0, cut), children.slice(cut)]).map((cells) => {
-      const branch = new Branch(ORDERED_DEPTH, cells, this.#changes.owner);
-      branch.bound = (cells[0] as Node).bound;
+      const branch = new TrieBranch(ORDERED_DEPTH, cells, this.#changes.owner);
+      branch.bound = (cells[0] as TrieNode).bound;
       for (const { count, sums } of cells) addTo(branch, count, sums);
       return branch;
     });
   }
 
   /** Takes a branch out of the tree, and returns its children. */
-  #dissolve(branch: Branch): Node[] {
-    return this.#changes.writable(branch).cells as Node[];
+  #dissolve(branch: TrieBranch): TrieNode[] {
+    return this.#changes.writable(branch).cells as TrieNode[];
   }
 }
 
 /** Replaces `count` children of a writable branch, and returns the former ones. */
-function replace(branch: Branch, first: number, count: number, children: readonly Node[]): Node[] {
+function replace(
+  branch: TrieBranch,
+  first: number,
+  count: number,
+  children: readonly TrieNode[],
+): TrieNode[] {
   branch.forks = null;
-  return (branch.cells as Node[]).splice(first, count, ...children);
+  return (branch.cells as TrieNode[]).splice(first, count, ...children);
 }

@@ -1,0 +1,45 @@
+/** Below this length, a loop copies bytes faster than a view can be made. */
+const LOOPED_BYTES_MAX = 48;
+
+const NO_BYTES = new Uint8Array(0);
+
+/** Some bytes of an array. Unlike a view, a span can be set again, so the hot path makes none. */
+export class Span {
+  bytes: Uint8Array = NO_BYTES;
+  start = 0;
+  end = 0;
+
+  static of(bytes: Uint8Array, start = 0, end: number = bytes.length): Span {
+    return new Span().set(bytes, start, end);
+  }
+
+  get length(): number {
+    return this.end - this.start;
+  }
+
+  set(bytes: Uint8Array, start: number, end: number): this {
+    this.bytes = bytes;
+    this.start = start;
+    this.end = end;
+    return this;
+  }
+
+  view(): Uint8Array {
+    return this.bytes.subarray(this.start, this.end);
+  }
+
+  copyTo(target: Uint8Array, at: number): void {
+    const { bytes, start, end } = this;
+    if (end - start > LOOPED_BYTES_MAX) target.set(end - start === bytes.length ? bytes : this.view(), at);
+    else for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = bytes[from] as number;
+  }
+
+  /** How many first bytes equal those of another array between two offsets. */
+  sharedWith(other: Uint8Array, from: number, to: number): number {
+    const { bytes, start } = this;
+    const most = Math.min(this.length, to - from);
+    let count = 0;
+    while (count < most && bytes[start + count] === other[from + count]) count += 1;
+    return count;
+  }
+}
