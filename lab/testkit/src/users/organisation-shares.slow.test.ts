@@ -189,7 +189,7 @@ test("an organisation writes at one pace, and is one writer of kept events", () 
   for (const user of users) pace.add(user, 0.1);
   const callers = [userIdOf("acme", "new", digestOf), userIdOf("rival", "0", digestOf), keyOf(PLAIN)];
   expect(callers.map((caller) => pace.mustWait(caller))).toEqual([true, false, false]);
-  expect(new Set([...users, ...callers].map((caller) => (shares as EventShares).count(caller, 1))).size).toBe(
+  expect(new Set([...users, ...callers].map((caller) => (shares as EventShares).shareOf(caller))).size).toBe(
     3,
   );
 });
