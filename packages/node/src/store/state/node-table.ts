@@ -193,7 +193,8 @@ export class NodeTable implements NodeStore {
 
   /** Schedules nodes for deletion in the background. */
   remove(ids: readonly number[]): void {
-    for (const id of ids) this.#idsToDelete.push(id);
+    // Nodes with near numbers share a group of places and often a block, so their blocks become free in runs.
+    for (const id of Float64Array.from(ids).sort()) this.#idsToDelete.push(id);
     this.#startWriting();
   }
 
