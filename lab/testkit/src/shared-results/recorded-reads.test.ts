@@ -2,13 +2,13 @@
 
 import { Dependencies } from "@destiny/core/replica/reads/live/dependencies";
 import { collection } from "@destiny/core/service/collections/collection";
-import { CollectionChanges } from "@destiny/core/service/collections/collection-changes";
+import { CollectionChanges } from "@destiny/core/service/collections/level-9/collection-changes";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Service } from "@destiny/core/service/interface/service";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Transaction } from "@destiny/core/service/plain-state/transaction";
 import { CollectionMap } from "@destiny/core/service/storage/collection-map";
-import { OpenValues } from "@destiny/core/service/storage/open-values";
+import { OpenValues } from "@destiny/core/service/collections/level-9/open-values";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
 import type { Free } from "./plain-programs.ts";

@@ -47,6 +47,8 @@ const FIRST_LEVEL = {
   guardedCalls: 10,
   /** The distance between checkpoints grows with the state up to 1 GiB, also where units of work set the distance. */
   distantCheckpoints: 10,
+  /** Collections store binary rows, and a call searches and counts an entry once. Level 9 cannot read those rows. */
+  binaryRows: 10,
 } as const;
 
 /**

@@ -5,7 +5,10 @@ import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../wire/utf8.ts";
 
 const KEY = new Scratch(1_024);
 const SURROGATE_START = 0xed;
+/** A bound of a range can have more characters than a call can have arguments. */
+const ARGUMENTS_MAX = 4_096;
 const { charCodeAt } = String.prototype;
+const { fromCharCode } = String;
 
 /** The key for a text from its character `start` on. The result is valid until the next call. */
 export function keyOfText(text: string, start = 0): Uint8Array {
@@ -21,16 +24,25 @@ export function keyOfText(text: string, start = 0): Uint8Array {
 }
 
 function encodeUnits(text: string, start: number): Uint8Array {
-  const { length } = text;
-  const bytes = KEY.view(3 * (length - start));
-  let size = 0;
-  for (let at = start; at < length; at += 1) {
-    const unit = charCodeAt.call(text, at);
-    if (unit >= 0x800) bytes[size++] = 0xe0 | (unit >> 12);
-    if (unit >= 0x80) bytes[size++] = (unit < 0x800 ? 0xc0 : 0x80) | ((unit >> 6) & 0x3f);
-    bytes[size++] = unit < 0x80 ? unit : 0x80 | (unit & 0x3f);
-  }
-  return bytes.subarray(0, size);
+  const bytes = KEY.view(3 * (text.length - start));
+  return bytes.subarray(0, writeKeyText(text.slice(start), bytes, 0));
+}
+
+/** Writes a text at an offset, with up to three bytes for each character. Returns the offset behind them. */
+export function writeKeyText(text: string, bytes: Uint8Array, start: number): number {
+  let at = start;
+  for (let index = 0, { length } = text; index < length; index += 1)
+    at = writeKeyUnit(charCodeAt.call(text, index), bytes, at);
+  return at;
+}
+
+/** As {@link writeKeyText}, for one code unit. */
+export function writeKeyUnit(unit: number, bytes: Uint8Array, start: number): number {
+  let at = start;
+  if (unit >= 0x800) bytes[at++] = 0xe0 | (unit >> 12);
+  if (unit >= 0x80) bytes[at++] = (unit < 0x800 ? 0xc0 : 0x80) | ((unit >> 6) & 0x3f);
+  bytes[at] = unit < 0x80 ? unit : 0x80 | (unit & 0x3f);
+  return at + 1;
 }
 
 /** The key in the ordered tree for a key of the hashed tree. The two differ in characters above U+FFFF. */
@@ -46,14 +58,15 @@ export function hashedKeyOf(key: Uint8Array): Uint8Array {
 }
 
 /** The reverse of {@link keyOfText}. */
-export function textOfKey(key: Uint8Array): string {
+export function textOfKey(key: Uint8Array, start = 0, end: number = key.length): string {
+  let text = "";
   const units: number[] = [];
-  for (let at = 0; at < key.length;) {
+  for (let at = start; at < end;) {
     let unit = key[at] as number;
-    const end = at + (unit < 0x80 ? 1 : unit < 0xe0 ? 2 : 3);
+    const next = at + (unit < 0x80 ? 1 : unit < 0xe0 ? 2 : 3);
     if (unit >= 0x80) unit &= 0x1f;
-    for (at += 1; at < end; at += 1) unit = (unit << 6) | ((key[at] as number) & 0x3f);
-    units.push(unit);
+    for (at += 1; at < next; at += 1) unit = (unit << 6) | ((key[at] as number) & 0x3f);
+    if (units.push(unit) === ARGUMENTS_MAX) text += fromCharCode.apply(null, units.splice(0));
   }
-  return String.fromCharCode.apply(null, units);
+  return text + fromCharCode.apply(null, units);
 }

@@ -31,6 +31,14 @@ export function amountsLength(value: Uint8Array): number {
   return value.length > 0 && value[0] === AMOUNTS_START ? value.indexOf(AMOUNTS_END) + 1 : 0;
 }
 
+/** The offset behind the amounts of the value that lies between two offsets; `start` if the value has none. */
+export function amountsEndIn(bytes: Uint8Array, start: number, end: number): number {
+  if (start === end || bytes[start] !== AMOUNTS_START) return start;
+  let at = start + 1;
+  while (at < end && bytes[at - 1] !== AMOUNTS_END) at += 1;
+  return at;
+}
+
 /** The amounts of the value that lies between two offsets. */
 export function amountsIn(bytes: Uint8Array, start = 0, end: number = bytes.length): Sums {
   if (start === end || bytes[start] !== AMOUNTS_START) return NO_SUMS;

@@ -8,6 +8,7 @@ export * from "@destiny/core/service/interface/service";
 export * from "@destiny/core/service/values/data-errors";
 export * from "@destiny/core/state-tree/hot-nodes";
 export * from "@destiny/core/wire/hex";
+export * from "@destiny/core/wire/range-views";
 export * from "@destiny/core/wire/reader";
 export * from "@destiny/core/wire/utf8";
 export * from "../determinism/guard/guarded-invocation.ts";

@@ -1,9 +1,9 @@
 import { present } from "../../kernel/invariant.ts";
 import { functionGuard } from "../values/function-guard.ts";
+import { PREFIXES } from "./changes.ts";
 import { discardHashedNodes } from "./hashed-remains.ts";
 import type { Cursor, Layout } from "./layout.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import { rowsOf } from "./ordered-keys.ts";
 import { firstOf } from "./ranges.ts";
 import { continueCheck } from "./stale-indexes.ts";
 import type { StoredEntry } from "./stored-entry.ts";
@@ -11,7 +11,7 @@ import type { Storage, Table } from "./table.ts";
 
 /**
  * One step of the background work: brings outdated entries of one collection up to date, or else checks the indexes
- * that an upgrade has kept, or else deletes a part of a dropped index. The step is bounded by counts and bytes, so
+ * that an upgrade has kept, or else deletes a part of a dropped index, or else rewrites rows of feature level 9. The step is bounded by counts and bytes, so
  * every replica does the same (docs/adr/conversion.md).
  */
 export class BackgroundStep {
@@ -35,20 +35,41 @@ export class BackgroundStep {
       .sort((a, b) => a.total - b.total);
     const unchecked = catalog.layouts.find(({ uncheckedFrom }) => uncheckedFrom !== undefined);
     const [dropped] = catalog.dropped;
+    const rewritten = catalog.layouts.find(({ rewriteFrom }) => rewriteFrom !== undefined);
     const tableOf = ({ name }: Layout): Table => present(tables.get(name), "a table");
     if (layout !== undefined) layout.cursor = this.#advance(tableOf(layout), layout);
     else if (unchecked !== undefined)
       continueCheck(catalog, tableOf(unchecked), unchecked, COLLECTION_LIMITS.stepEntriesMax);
-    else if (dropped !== undefined && this.#discard(dropped.id)) catalog.dropped.shift();
+    else if (dropped !== undefined) {
+      if (this.#discard(dropped.id)) catalog.dropped.shift();
+    } else if (rewritten !== undefined) this.#rewrite(tableOf(rewritten), rewritten);
+  }
+
+  /** Gives some entries the rows of the present feature level. No value or key changes, and no row grows. */
+  #rewrite(table: Table, layout: Layout): void {
+    const { rewriteFrom = "" } = layout;
+    delete layout.rewriteFrom;
+    if (rewriteFrom === "") table.renewLayout(layout);
+    // Such rows are plain JSON at both levels.
+    if (layout.rowLayouts?.length === 0 && layout.indexes.length === 0 && layout.generation === 0) return;
+    for (const [key, entry] of table.entriesFrom(rewriteFrom)) {
+      if (this.#isOver) {
+        layout.rewriteFrom = key;
+        return;
+      }
+      table.store(layout, { key, old: entry, next: entry });
+      this.#entries += 1;
+      this.#bytes += entry.json.length;
+    }
   }
 
   /** Deletes a part of a dropped index. Returns whether all of it is deleted. */
   #discard(id: number): boolean {
     const { changes } = this.#storage;
     if (!discardHashedNodes(changes, id)) return false;
-    const index = rowsOf(changes, id);
+    const index = changes.keysWith(PREFIXES.ofIndex(id));
     const rows = [...firstOf(index.between(""), COLLECTION_LIMITS.stepEntriesMax)];
-    for (const row of rows) changes.delete(index.prefix + row);
+    for (const row of rows) index.remove(row);
     return rows.length < COLLECTION_LIMITS.stepEntriesMax;
   }
 

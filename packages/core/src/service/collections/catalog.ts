@@ -3,10 +3,9 @@ import { decodeUtf8 } from "../../wire/utf8.ts";
 import type { IndexChange } from "../interface/background-work.ts";
 import type { CollectionRules, LayoutRules } from "../storage/collection-rules.ts";
 import { jsonText, parseStored } from "../values/canonical-json.ts";
-import type { CollectionChanges } from "./collection-changes.ts";
+import { CATALOG_NAME, type Changes, PREFIXES } from "./changes.ts";
 import { refuseHashed } from "./hashed-remains.ts";
 import { builtIndexes, type IndexRecord, type Layout, type NextLayout } from "./layout.ts";
-import { CATALOG_NAME, keysOf } from "./ordered-keys.ts";
 import { describeKeyType } from "./typed-keys.ts";
 
 interface CatalogRecord {
@@ -30,7 +29,7 @@ export interface LayoutUpgrade {
  * next write that depends on it.
  */
 export class Catalog {
-  readonly #changes: CollectionChanges;
+  readonly #changes: Changes;
   readonly #rules: LayoutRules;
   readonly #upgrade: LayoutUpgrade | undefined;
   #record: CatalogRecord = { layouts: [], dropped: [], nextIndexId: 1 };
@@ -54,7 +53,7 @@ export class Catalog {
    */
   staleIds: ReadonlySet<number> = new Set();
 
-  constructor(changes: CollectionChanges, rules: LayoutRules, upgrade?: LayoutUpgrade) {
+  constructor(changes: Changes, rules: LayoutRules, upgrade?: LayoutUpgrade) {
     this.#changes = changes;
     this.#rules = rules;
     this.#upgrade = upgrade;
@@ -82,7 +81,10 @@ export class Catalog {
   get hasWork(): boolean {
     return (
       this.dropped.length > 0 ||
-      this.layouts.some(({ cursor, uncheckedFrom }) => cursor !== null || uncheckedFrom !== undefined)
+      this.layouts.some(
+        ({ cursor, uncheckedFrom, rewriteFrom }) =>
+          cursor !== null || (uncheckedFrom ?? rewriteFrom) !== undefined,
+      )
     );
   }
 
@@ -194,10 +196,17 @@ export class Catalog {
     refuseHashed(this.#changes, layout);
     if (layout.isOrdered === undefined) this.#isUnsaved = true;
     layout.isOrdered = true;
+    if (this.#changes.hasRowLayouts && layout.rowLayouts === undefined) this.#fitRows(layout, isNew);
     this.#fitKeyType(layout, rules);
     if (layout.next && this.#upgrade?.preparedFor !== undefined)
       this.#fitPrepared(layout, layout.next, this.#upgrade);
     else this.#fitUnprepared(layout, rules, !isNew);
+  }
+
+  #fitRows(layout: Layout, isNew: boolean): void {
+    this.#isUnsaved = true;
+    layout.rowLayouts = [];
+    if (!isNew) layout.rewriteFrom = "";
   }
 
   /** The prepared keys and amounts are those of the converted entries, so they hold during the conversion. */
@@ -241,7 +250,7 @@ export class Catalog {
   }
 
   #sizeOf(layout: Layout): number {
-    return keysOf(this.#changes, layout.name).size;
+    return this.#changes.keysWith(PREFIXES.ofEntries(layout.name)).size;
   }
 
   /** `version` is that of the conversion which the pass adds, if it adds one. */

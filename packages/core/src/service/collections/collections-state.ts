@@ -1,25 +1,26 @@
 import { present } from "../../kernel/invariant.ts";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "../../kernel/rules.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
 import type { Preparation } from "../interface/preparation.ts";
 import type { PagedState } from "../interface/service.ts";
-import type { StateObserver } from "../interface/state-observer.ts";
+import type { EntryWatcher, StateObserver } from "../interface/state-observer.ts";
 import type { CollectionView, StateView } from "../interface/state-view.ts";
 import { CollectionMap } from "../storage/collection-map.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
 import type { HeldState, StateFunctions } from "../storage/held-state.ts";
-import { OpenValues } from "../storage/open-values.ts";
 import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
-import { CollectionChanges } from "./collection-changes.ts";
+import { rowEngine } from "./engine.ts";
 import { collectionHandle } from "./handles.ts";
+import { textEngine } from "./level-9/text-engine.ts";
 import { finishUnfit, preparationProgress } from "./preparing/next-layout.ts";
 import { PreparationStep } from "./preparing/preparation-step.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
-import { type Storage, Table } from "./table.ts";
+import type { Storage, Table } from "./table.ts";
 
 export interface CollectionsOptions<State> {
   /** Fills the collections. */
@@ -32,6 +33,8 @@ export interface CollectionsOptions<State> {
   readonly entries?: EntryMap;
   /** In a conversion between versions: the upgrade to the version whose rules this state has. */
   readonly upgrade?: LayoutUpgrade;
+  /** By default the newest. */
+  readonly featureLevel?: number | undefined;
 }
 
 /**
@@ -41,35 +44,69 @@ export interface CollectionsOptions<State> {
 export class CollectionsState<State> implements HeldState<State> {
   readonly pages: PagedState;
   readonly #map = new CollectionMap();
-  readonly #storage: Storage;
-  readonly #tables: ReadonlyMap<string, Table>;
+  readonly #entries: EntryMap;
+  readonly #layouts: LayoutRules;
+  readonly #upgrade: LayoutUpgrade | undefined;
+  readonly #watchers = new Set<EntryWatcher>();
+  /** These three are made anew when the feature level changes. */
+  #storage!: Storage;
+  readonly #tables = new Map<string, Table>();
+  readonly #collections = new Map<string, { stored: StoredCollection }>();
   /** The collections as a service's functions get them. */
   readonly #handles: State;
   readonly #calls = { running: 0, count: 0 };
   /** The generation of the map from which the catalog was read; null if the catalog must be read again. */
   #catalogGeneration: number | null = null;
+  /** The generation of the map at the last call. */
+  #generation = 0;
 
-  constructor(
-    layouts: LayoutRules,
-    { initial, isProvisional = false, entries, upgrade }: CollectionsOptions<State> = {},
-  ) {
-    const changes = new CollectionChanges(entries ?? this.#map);
+  constructor(layouts: LayoutRules, options: CollectionsOptions<State> = {}) {
+    const { initial, isProvisional = false, featureLevel = NEWEST_FEATURE_LEVEL } = options;
+    this.#entries = options.entries ?? this.#map;
+    this.#layouts = layouts;
+    this.#upgrade = options.upgrade;
     this.pages = Object.assign(this.#map, {
-      entryWatchers: changes.watchers,
+      entryWatchers: this.#watchers,
       background: this.#backgroundWork(),
       view: () => this.#view(),
       observe: (observer: StateObserver | undefined) => {
-        changes.observer = observer;
+        this.#storage.changes.observer = observer;
       },
     });
-    this.#storage = { changes, catalog: new Catalog(changes, layouts, upgrade), invocation: undefined };
-    this.#tables = new Map([...layouts].map(([name, each]) => [name, new Table(name, each, this.#storage)]));
-    const handles = [...this.#tables].map(([name, table]) => [
+    this.#openTables(featureLevel, undefined);
+    const handles = [...this.#collections].map(([name, each]) => [
       name,
-      collectionHandle(name, new StoredCollection(table, changes), this.#calls),
+      collectionHandle(name, each, this.#calls),
     ]);
     this.#handles = Object.freeze(Object.fromEntries(handles)) as State;
-    if (initial !== undefined) this.#change(initial, new OpenValues(!isProvisional));
+    if (initial !== undefined) this.#change(initial, !isProvisional);
+  }
+
+  useLevel(featureLevel: number): void {
+    if (featureLevel !== this.#map.featureLevel)
+      this.#openTables(featureLevel, this.#storage.changes.observer);
+  }
+
+  #openTables(featureLevel: number, observer: StateObserver | undefined): void {
+    const engine = (rulesOf({ featureLevel }).binaryRows ? rowEngine : textEngine)(
+      this.#entries,
+      this.#watchers,
+    );
+    const { changes } = engine;
+    changes.observer = observer;
+    this.#map.featureLevel = featureLevel;
+    this.#storage = {
+      changes,
+      catalog: new Catalog(changes, this.#layouts, this.#upgrade),
+      invocation: undefined,
+    };
+    this.#catalogGeneration = null;
+    for (const [name, rules] of this.#layouts) {
+      const { table, access } = engine.open(name, this.#tables.get(name)?.rules ?? rules, this.#storage);
+      const stored = new StoredCollection(table, changes, access);
+      this.#tables.set(name, table);
+      this.#collections.set(name, Object.assign(this.#collections.get(name) ?? {}, { stored }));
+    }
   }
 
   useFunctions({ rules }: StateFunctions): void {
@@ -77,14 +114,14 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   change<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
-    return this.#change(run, new OpenValues(true), invocation);
+    return this.#change(run, true, invocation);
   }
 
-  #change<Result>(run: (collections: State) => Result, open: OpenValues, invocation?: Invocation): Result {
+  #change<Result>(run: (collections: State) => Result, isStrict: boolean, invocation?: Invocation): Result {
     this.#begin(invocation);
     const outer = this.#beginCall();
     try {
-      return this.#storage.changes.change(run.bind(undefined, this.#handles), open);
+      return this.#storage.changes.change(run.bind(undefined, this.#handles), isStrict);
     } catch (error) {
       // The command may have changed the catalog in place.
       if (!this.#storage.catalog.isEmpty) this.#catalogGeneration = null;
@@ -96,15 +133,15 @@ export class CollectionsState<State> implements HeldState<State> {
 
   pendingWrites(): (string | Uint8Array)[] {
     const { changes } = this.#storage;
-    changes.open?.save();
-    return [...changes.checkWritable().writes].flatMap(([name, value]) => (value ? [name, value] : []));
+    changes.saveValues();
+    return changes.pendingWrites();
   }
 
   read<Result>(run: (collections: State) => Result, invocation?: Invocation): Result {
     this.#begin(invocation);
     const outer = this.#beginCall();
     try {
-      return run(this.#handles);
+      return this.#storage.changes.read(run.bind(undefined, this.#handles));
     } finally {
       this.#calls.running = outer;
     }
@@ -127,13 +164,15 @@ export class CollectionsState<State> implements HeldState<State> {
     const { catalog } = this.#storage;
     this.#change((collections) => {
       catalog.saveFitted();
-      for (const layout of catalog.layouts)
-        if (!catalog.foundPrepared.has(layout))
-          beginCheck(catalog, present(this.#tables.get(layout.name), "a table"), layout);
+      for (const layout of catalog.layouts) {
+        const table = present(this.#tables.get(layout.name), "a table");
+        table.renewLayout(layout);
+        if (!catalog.foundPrepared.has(layout)) beginCheck(catalog, table, layout);
+      }
       convert(collections);
-      this.#storage.changes.open?.save();
+      this.#storage.changes.saveValues();
       this.#checkUpgraded();
-    }, new OpenValues(false));
+    }, false);
   }
 
   #checkUpgraded(): void {
@@ -155,6 +194,11 @@ export class CollectionsState<State> implements HeldState<State> {
   #begin(invocation?: Invocation): void {
     this.#storage.invocation = invocation;
     const { generation } = this.#map;
+    if (generation !== this.#generation) {
+      // What commands have found missing in a state that has been replaced is forgotten, as after a restart.
+      this.#takeFirstLayouts();
+      this.#generation = generation;
+    }
     if (generation !== this.#catalogGeneration) {
       this.#loadCatalog();
       this.#catalogGeneration = generation;
@@ -162,6 +206,15 @@ export class CollectionsState<State> implements HeldState<State> {
     const work = invocation?.work;
     this.#storage.changes.work =
       work === undefined || work.skipsCollections ? { units: 0, usage: work?.usage } : work;
+  }
+
+  #takeFirstLayouts(): (() => void)[] {
+    return [...this.#tables.values()].flatMap((table) => table.takeFirstLayout() ?? []);
+  }
+
+  #addFirstLayouts(): void {
+    const additions = this.#map.generation === this.#generation ? this.#takeFirstLayouts() : [];
+    for (const add of additions) this.change(add);
   }
 
   /** Replicas load the catalog at different moments, so the load is neither work nor a read of the operation. */
@@ -180,10 +233,7 @@ export class CollectionsState<State> implements HeldState<State> {
   #view(): StateView {
     this.#begin();
     const views = [...this.#tables].map(([name, table]) => {
-      const collection = new StoredCollection(
-        table,
-        this.#storage.changes,
-      ) as unknown as CollectionView["collection"];
+      const collection = this.#collections.get(name)?.stored as unknown as CollectionView["collection"];
       const { indexes, schema, keyType } = table.rules;
       return [name, { collection, indexes, schema, keyType, hasTypedKeys: keyType !== undefined }] as const;
     });
@@ -197,6 +247,7 @@ export class CollectionsState<State> implements HeldState<State> {
       progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
       checkProgram: () => this.read(() => checkProgram(this.#tables.values())),
       checkIndexes: (check) => this.#checkIndexes(check),
+      beforeCheckpoint: () => this.#addFirstLayouts(),
       preparation: this.#preparation(),
     };
   }

@@ -11,23 +11,28 @@ import { withOriginal } from "../values/original-error.ts";
 import { withPath } from "../values/plain-data.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import { synchronous } from "../values/synchronous.ts";
-import { checkEntry } from "./entry-schema.ts";
+import { checkEntry, checkEntryCopy } from "./entry-schema.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
 import type { Layout } from "./layout.ts";
 import type { StoredEntry } from "./stored-entry.ts";
-import { givenKey, shownKey } from "./typed-keys.ts";
+import { givenKey, type StoredKey, shownKey } from "./typed-keys.ts";
+
+/** A collection, as its version declares it. */
+interface Declared {
+  readonly name: string;
+  readonly rules: CollectionRules;
+}
 
 /** As `readData`, for the value of an entry. */
-export function readValue(
-  { name, rules }: { readonly name: string; readonly rules: CollectionRules },
-  key: string,
-  value: unknown,
-): CheckedData {
+export function readValue({ name, rules }: Declared, key: StoredKey, value: unknown): CheckedData {
   try {
     return checkData(value, { dropsUndefined: true, isCounted: true });
   } catch (error) {
-    throw withPath(error, rules.keyType ? [`${name}.get(${shownKey(rules, key)})`] : [name, key]);
+    throw withPath(
+      error,
+      rules.keyType ? [`${name}.get(${shownKey(rules, key)})`] : [name, givenKey(rules, key) as string],
+    );
   }
 }
 
@@ -45,9 +50,16 @@ export function storedData(json: Uint8Array): CheckedData {
 
 /** Throws if the collection has a schema, and the value does not fit. */
 export function checkValue(name: string, rules: CollectionRules, key: string, data: CheckedData): void {
-  const { schema } = rules;
-  if (schema)
-    checkEntry(schema, data, () => `the entry ${shownKey(rules, key)} of ${name} does not fit its schema`);
+  if (rules.schema) checkEntry(rules.schema, data, () => unfitEntry(name, rules, key));
+}
+
+/** As {@link checkValue}, for a new copy of a value. */
+export function checkCopy(name: string, rules: CollectionRules, key: StoredKey, copy: Json): void {
+  if (rules.schema) checkEntryCopy(rules.schema, copy, () => unfitEntry(name, rules, key));
+}
+
+function unfitEntry(name: string, rules: CollectionRules, key: StoredKey): string {
+  return `the entry ${shownKey(rules, key)} of ${name} does not fit its schema`;
 }
 
 /** Freezes a value deeply, so that a change that would not be saved throws instead of being lost. */
@@ -120,30 +132,57 @@ export function indexKeysOf(
   if (layout.indexes.length === 0) return keys;
   const value = freeze(copyOf(data));
   for (const { name, id } of layout.indexes) {
-    try {
-      const indexKey = functionGuard().pure(() =>
-        synchronous(rules.indexes.get(name)?.(value, givenKey(rules, key)), "the function"),
-      );
-      if (indexKey !== undefined && indexKey !== null) keys.set(id, encodeIndexKey(indexKey));
-    } catch (error) {
-      const subject = `the key function of the index ${name} failed for the entry ${shownKey(rules, key)} of ${layout.name}`;
-      const message = `${subject}: ${causeOf(error)}`;
-      throw withOriginal(indexKeyFailed({ collection: layout.name, index: name }, message), error);
-    }
+    const indexKey = indexKeyOf({ name: layout.name, rules }, name, { key, value }, encodeIndexKey);
+    if (indexKey !== undefined) keys.set(id, indexKey);
   }
   return keys;
 }
 
+/** The key of a frozen value in one index; undefined if the index does not list it. Throws {@link indexKeyFailed}. */
+export function indexKeyOf<Encoded>(
+  { name, rules }: Declared,
+  index: string,
+  { key, value }: { readonly key: StoredKey; readonly value: Json },
+  encode: (indexKey: unknown) => Encoded,
+): Encoded | undefined {
+  try {
+    const indexKey = functionGuard().pure(() =>
+      synchronous(rules.indexes.get(index)?.(value, givenKey(rules, key)), "the function"),
+    );
+    return indexKey === undefined || indexKey === null ? undefined : encode(indexKey);
+  } catch (error) {
+    const subject = `the key function of the index ${index} failed for the entry ${shownKey(rules, key)} of ${name}`;
+    throw withOriginal(indexKeyFailed({ collection: name, index }, `${subject}: ${causeOf(error)}`), error);
+  }
+}
+
 /** The summed fields of a value. A field that is absent or null counts as 0. Throws {@link indexKeyFailed}. */
-export function amountsOf(
-  { name, sums }: Pick<Layout, "name" | "sums">,
+export function amountsOf(layout: Summed, rules: CollectionRules, key: string, data: CheckedData): string {
+  return encodeFields(layout, rules, key, (field) =>
+    typeof data === "object" && data?.keys ? data.members[data.keys.indexOf(field)] : Number.NaN,
+  );
+}
+
+/** As {@link amountsOf}, for a copy of a value. */
+export function amountsOfValue(layout: Summed, rules: CollectionRules, key: StoredKey, value: Json): string {
+  return encodeFields(layout, rules, key, (field) => {
+    if (typeof value !== "object" || value === null || Array.isArray(value)) return Number.NaN;
+    return Object.hasOwn(value, field) ? (value as Record<string, Json>)[field] : undefined;
+  });
+}
+
+type Summed = Pick<Layout, "name" | "sums">;
+
+/** `memberOf` gives NaN for a value that is no object, and so has no fields. */
+function encodeFields(
+  { name, sums }: Summed,
   rules: CollectionRules,
-  key: string,
-  data: CheckedData,
+  key: StoredKey,
+  memberOf: (field: string) => unknown,
 ): string {
   if (sums === undefined) return "";
   const amountOf = (field: string): number => {
-    const amount = memberOf(data, field) ?? 0;
+    const amount = memberOf(field) ?? 0;
     if (typeof amount === "number" && Math.abs(amount) <= Number.MAX_SAFE_INTEGER) return amount;
     const subject = `the summed field ${field} of the entry ${shownKey(rules, key)} of ${name}`;
     throw indexKeyFailed(
@@ -159,11 +198,6 @@ export function amountsOf(
     amounts[column] = amountOf(fields[at] as string);
   }
   return encodeAmounts(amounts);
-}
-
-/** NaN for a value that is no object, and so has no fields. */
-function memberOf(data: CheckedData, field: string): unknown {
-  return typeof data === "object" && data?.keys ? data.members[data.keys.indexOf(field)] : Number.NaN;
 }
 
 /** A replica does not start with such a program, but a replay of its log may. */

@@ -1,4 +1,5 @@
-import { type CheckedData, copyOf } from "../values/checked-data.ts";
+import { type CheckedData, checkData, copyOf, type Json } from "../values/checked-data.ts";
+import { compiledCheckOf } from "../values/constraints/compiled-check.ts";
 import { fitsDirectly } from "../values/constraints/level-9/satisfies.ts";
 import { PlainDataError } from "../values/data-errors.ts";
 import { functionGuard } from "../values/function-guard.ts";
@@ -17,7 +18,21 @@ export function checkEntry(schema: StandardSchema, data: CheckedData, subject: (
   const output = functionGuard().pure(() =>
     fitsDirectly(schema, data) ? UNCHANGED : applySchema(schema, copyOf(data), subject),
   );
-  if (output === UNCHANGED) return;
+  if (output !== UNCHANGED) checkOutput(data, output, subject);
+}
+
+/** As {@link checkEntry}, for a new copy of plain data. */
+export function checkEntryCopy(schema: StandardSchema, copy: Json, subject: () => string): void {
+  let data: CheckedData = null;
+  const output = functionGuard().pure(() => {
+    if (compiledCheckOf(schema)?.(copy) === true) return UNCHANGED;
+    data = checkData(copy, { dropsUndefined: false, isCounted: false });
+    return applySchema(schema, copyOf(data), subject);
+  });
+  if (output !== UNCHANGED) checkOutput(data, output, subject);
+}
+
+function checkOutput(data: CheckedData, output: unknown, subject: () => string): void {
   const difference = isCopyOf(data, output) ? undefined : differenceOf(copyOf(data), output);
   if (difference !== undefined)
     throw new Error(`${subject()}: ${(withPath(difference, ["value"]) as Error).message}`);

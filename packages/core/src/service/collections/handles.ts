@@ -30,12 +30,16 @@ const REFUSING_LISTS: ProxyHandler<object> = {
   },
 };
 
-/** A frozen collection whose methods need no `this`. */
-export function collectionHandle(name: string, stored: StoredCollection, calls: Calls): object {
-  const inCall = (): typeof stored => {
+/** A frozen collection whose methods need no `this`. A raise of the feature level replaces `current.stored`. */
+export function collectionHandle(
+  name: string,
+  current: { readonly stored: StoredCollection },
+  calls: Calls,
+): object {
+  const inCall = (): StoredCollection => {
     if (calls.running === 0) throw new StateOutsideCommandError();
     countAccess(ACCESS_STEPS.collection);
-    return stored;
+    return current.stored;
   };
   const indexes = new Map<string, object>();
   const size = (): number => inCall().size;
@@ -48,7 +52,7 @@ export function collectionHandle(name: string, stored: StoredCollection, calls: 
     index: (index: string): object => {
       const known = indexes.get(index);
       if (known !== undefined) return known;
-      stored.index(index);
+      current.stored.index(index);
       const path = `${name}.index(${JSON.stringify(index)})`;
       const made = sealed(
         new Handle(),

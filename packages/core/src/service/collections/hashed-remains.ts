@@ -6,9 +6,8 @@ import type { Entries } from "../../state-tree/entries.ts";
 import { keyOfText } from "../../state-tree/text-keys.ts";
 import { decodeUtf8, encodeUtf8, isUtf8 } from "../../wire/utf8.ts";
 import { jsonText } from "../values/canonical-json.ts";
-import type { CollectionChanges } from "./collection-changes.ts";
+import { CATALOG_NAME, type Changes } from "./changes.ts";
 import type { Layout } from "./layout.ts";
-import { CATALOG_NAME } from "./ordered-keys.ts";
 
 interface Head {
   /** The number of the next node that the tree would have made. */
@@ -45,7 +44,7 @@ export function findHashedCollection(entries: Entries): string | undefined {
  * Throws if a collection has anything in the hashed tree. Each head that is read counts against the limits of a
  * conversion, so the reads must stay as they are.
  */
-export function refuseHashed(changes: CollectionChanges, { name, isOrdered, move, indexes }: Layout): void {
+export function refuseHashed(changes: Changes, { name, isOrdered, move, indexes }: Layout): void {
   const heads = isOrdered ? [] : [`${name}#`, `${name}#!`, ...indexes.map(({ id }) => headOfIndex(id))];
   if (move === undefined && heads.every((head) => headIn(changes.record(head)).size === 0)) return;
   throw new ConfigurationError(
@@ -55,13 +54,12 @@ export function refuseHashed(changes: CollectionChanges, { name, isOrdered, move
 }
 
 /** Deletes some of the nodes that a dropped index has left in the hashed tree. Returns whether none is left. */
-export function discardHashedNodes(changes: CollectionChanges, id: number): boolean {
+export function discardHashedNodes(changes: Changes, id: number): boolean {
   const name = headOfIndex(id);
   const head = headIn(changes.record(name));
   const next = Math.max(0, head.next - STEP_NODES_MAX);
-  for (let node = next; node < head.next; node += 1) changes.delete(name + node);
-  if (next === 0) changes.delete(name);
-  else changes.set(name, jsonText({ ...head, next }));
+  for (let node = next; node < head.next; node += 1) changes.setRecord(name + node, null);
+  changes.setRecord(name, next === 0 ? null : jsonText({ ...head, next }));
   return next === 0;
 }
 

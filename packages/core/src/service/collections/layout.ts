@@ -61,6 +61,13 @@ export interface Layout {
     readonly columns?: readonly number[];
     isComplete: boolean;
   };
+  /**
+   * The layouts of binary rows, as `layoutTextOf` gives them. A row names its layout by the position, and the last is
+   * for new rows. Absent at feature level 9.
+   */
+  rowLayouts?: readonly string[];
+  /** The key from which steps have yet to rewrite the rows that feature level 9 has stored. */
+  rewriteFrom?: string;
   /** Present while the collection is prepared for the next version. */
   next?: NextLayout;
 }

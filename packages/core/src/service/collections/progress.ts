@@ -106,7 +106,8 @@ export function checkReversion(table: Table, version: string): void {
   if (rules.reversion?.version !== version || rules.conversions.get(version)?.repair || layout.failed === 0)
     return;
   try {
-    for (const key of firstOf(table.failedKeys.between(""), COLLECTION_LIMITS.sampleEntries)) table.read(key);
+    for (const key of firstOf(table.failedKeys.between(""), COLLECTION_LIMITS.sampleEntries))
+      table.checkReadable(key);
   } catch (error) {
     if (!conversionFailed.is(error)) throw error;
     throw new Error(

@@ -1,29 +1,22 @@
 import type { OptionNames } from "../../kernel/options.ts";
-import { utf8Length } from "../../wire/utf8.ts";
-import type { CollectionPage, IndexRange, Range } from "../interface/collection-types.ts";
+import type { IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
-import { countSize } from "../values/function-guard.ts";
+import { countAccess, countSize } from "../values/function-guard.ts";
 import { measureData } from "../values/plain-data.ts";
-import { SIZE_STEPS } from "../values/work.ts";
+import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
+import type { KeySet } from "./changes.ts";
+import type { EntryAccess } from "./entry-access.ts";
 import { causeOf } from "./errors.ts";
 import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import type { OnBatch, OrderedKeys } from "./ordered-keys.ts";
 import { type ErrorOf, rowInCursor } from "./page-cursor.ts";
 
 /** Replies list these names, so a further name needs a new feature level. */
 export const BOUND_NAMES = { prefix: true, from: true, to: true } as const;
 const RANGE_NAMES: OptionNames<Range> = { ...BOUND_NAMES, reverse: true, after: true, limit: true };
 const INDEX_RANGE_NAMES: OptionNames<IndexRange> = { equals: true, ...RANGE_NAMES };
-
-/** An entry, with the size of its value's JSON unless the running command may have changed that value. */
-export interface SizedEntry {
-  readonly key: string;
-  readonly value: Json;
-  readonly storedBytes: number | undefined;
-}
 
 /** Throws unless the range of a collection has known members of the right types. */
 export function checkRange(range: Range, errorOf: ErrorOf): void {
@@ -74,9 +67,9 @@ function rowAfter({ after }: IndexRange, errorOf: ErrorOf) {
 }
 
 /** The keys in a range, without regard to its limit. */
-export function keysIn(keys: OrderedKeys, range: Range, onBatch?: OnBatch): Generator<string> {
+export function keysIn(keys: KeySet, range: Range): Generator<string> {
   const [start, end] = boundsOf(range);
-  return keys.between(start, end, Boolean(range.reverse), onBatch);
+  return keys.between(start, end, Boolean(range.reverse));
 }
 
 /** The lowest key of a range, and the lowest key above the range if there is one. */
@@ -108,29 +101,41 @@ export function* firstOf<Key>(keys: Iterable<Key>, limit: number): Generator<Key
 // The iterators of a collection inherit from this generator.
 freezeClass(firstOf);
 
+/** As {@link firstOf}, if there is a limit. */
+export function limited<Place>(places: Iterable<Place>, limit: number | undefined): Iterable<Place> {
+  return limit === undefined ? places : firstOf(places, limit);
+}
+
 /**
- * Makes a page of the first positions of a range. A position is a key of a collection, or a row of an index.
+ * Makes a page of the first places of a range, which are entries or rows of an index. `last` is the page's last place
+ * if more follow.
  */
-export function pageOf(
-  positions: Iterable<string>,
-  entryAt: (position: string) => SizedEntry,
+export function pageOf<Place>(
+  access: EntryAccess<Place>,
+  { places, areRows }: { readonly places: Iterable<Place>; readonly areRows: boolean },
   { limit = COLLECTION_LIMITS.pageEntries }: Range,
   errorOf: ErrorOf,
-): CollectionPage<Json> {
+): { readonly entries: [IndexKey, Json][]; readonly last: Place | undefined } {
   const { pageEntriesMax, pageBytesMax } = COLLECTION_LIMITS;
   if (limit > pageEntriesMax) throw errorOf(`the limit of a page is at most ${pageEntriesMax}`);
-  const entries: [string, Json][] = [];
-  let next = "";
+  const found: [Place, Json][] = [];
+  const pageEndingAt = (last: Place | undefined) => ({
+    entries: found.map(([entry, value]): [IndexKey, Json] => [access.keyAt(entry), value]),
+    last,
+  });
+  let last: Place | undefined;
   let bytes = 0;
-  for (const position of positions) {
-    if (entries.length === limit) return { entries, more: true, next };
-    const { key, value, storedBytes } = entryAt(position);
-    bytes += utf8Length(key) + (storedBytes ?? measureData(value));
-    if (bytes > pageBytesMax && entries.length > 0) return { entries, more: true, next };
-    entries.push([key, value]);
-    next = position;
+  for (const place of places) {
+    if (found.length === limit) return pageEndingAt(last);
+    const entry = areRows ? access.entryOfRow(place) : place;
+    countAccess(ACCESS_STEPS.listedEntry);
+    const { keyBytes, value, valueBytes } = access.sizedAt(entry);
+    bytes += keyBytes + (valueBytes ?? measureData(value));
+    if (bytes > pageBytesMax && found.length > 0) return pageEndingAt(last);
+    found.push([entry, value]);
+    last = place;
   }
-  return { entries, more: false };
+  return pageEndingAt(undefined);
 }
 
 function checkPaging({ reverse, after, limit }: Range | IndexRange, errorOf: ErrorOf): void {

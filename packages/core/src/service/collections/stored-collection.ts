@@ -1,39 +1,28 @@
-import { present } from "../../kernel/invariant.ts";
-import { decodeUtf8, exceedsBytes, isWellFormed, utf8Length } from "../../wire/utf8.ts";
 import type { CollectionPage, IndexKey, Range } from "../interface/collection-types.ts";
-import { KEY_BYTES_MAX, quoted } from "../storage/entries.ts";
-import type { LookedUp, OpenValue, ValueOwner } from "../storage/lookups.ts";
-import { type Json, PlainDataError, parseStored } from "../values/canonical-json.ts";
-import { type CheckedData, dataOfParsed, isSameData } from "../values/checked-data.ts";
+import { quoted } from "../storage/entries.ts";
+import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
-import { countAccess, countValue } from "../values/function-guard.ts";
-import { ACCESS_STEPS } from "../values/work.ts";
-import type { CollectionChanges } from "./collection-changes.ts";
-import { readValue, valueJson } from "./entry-functions.ts";
+import { countValue } from "../values/function-guard.ts";
+import type { Changes, KeySet } from "./changes.ts";
+import type { EntryAccess } from "./entry-access.ts";
 import { duplicateKey } from "./errors.ts";
-import type { OrderedKeys } from "./ordered-keys.ts";
 import { checkKeyCursor, checkWithin, type ErrorOf } from "./page-cursor.ts";
-import { BOUND_NAMES, checkRange, firstOf, keysIn, pageOf, type SizedEntry } from "./ranges.ts";
-import { readOnly } from "./read-only.ts";
+import { BOUND_NAMES, checkRange, limited, pageOf } from "./ranges.ts";
 import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
-import { givenKey, givenPage, showKey, shownKey, storedKey } from "./typed-keys.ts";
+import { showKey, storedKey } from "./typed-keys.ts";
 
 /** The methods of a collection. A service's functions get it through `handles.ts`. */
 export class StoredCollection {
   readonly #table: Table;
-  readonly #values: CollectionChanges;
-  readonly #owner: ValueOwner;
+  readonly #changes: Changes;
+  readonly #access: EntryAccess;
 
-  constructor(table: Table, values: CollectionChanges) {
+  constructor(table: Table, changes: Changes, access: EntryAccess) {
     this.#table = table;
-    this.#values = values;
-    this.#owner = {
-      name: table.name,
-      save: (open) => this.#save(open),
-      checkSkipped: (open, lookedUp) => this.#checkSkipped(open, lookedUp),
-    };
+    this.#changes = changes;
+    this.#access = access;
   }
 
   get size(): number {
@@ -41,80 +30,52 @@ export class StoredCollection {
   }
 
   get(key: unknown): Json | undefined {
-    return this.#valueAt(this.#storedKey(key));
-  }
-
-  #valueAt(key: string): Json | undefined {
-    const entryName = this.#table.prefix + key;
-    const { open } = this.#values;
-    const known = open?.use(entryName);
-    if (known !== undefined) return known.value;
-    const bytes = this.#table.read(key, entryName);
-    if (bytes === undefined) return undefined;
-    const value = parseStored(decodeUtf8(bytes));
-    if (typeof value !== "object" || open === null || !open.countRead(bytes.length)) return readOnly(value);
-    return open.add(this.#opened(key, entryName, value, dataOfParsed(value)));
+    return this.#access.get(key);
   }
 
   has(key: unknown): boolean {
-    return this.#table.has(this.#storedKey(key));
+    return this.#access.has(key);
   }
 
   set(key: unknown, value: Json, options?: unknown): void {
     if (options !== undefined) throw new Error(`${this.#table.name}.set takes no options`);
-    this.#write(this.#storedKey(key), value);
+    this.#access.set(key, value);
   }
 
-  insert(given: unknown, value: Json, options?: unknown): void {
+  insert(key: unknown, value: Json, options?: unknown): void {
     const { name: collection } = this.#table;
     if (options !== undefined) throw new Error(`${collection}.insert takes no options`);
-    const key = this.#storedKey(given);
-    if (this.#table.has(key))
-      throw duplicateKey({ collection }, `${collection} already has the key ${showKey(given)}`);
-    this.#write(key, value);
+    if (!this.#access.insert(key, value))
+      throw duplicateKey({ collection }, `${collection} already has the key ${showKey(key)}`);
   }
 
-  #write(key: string, value: Json): void {
-    const entryName = this.#table.prefix + key;
-    const data = readValue(this.#table, key, value);
-    const json = valueJson(this.#table.name, data);
-    const old = this.#values.open?.use(entryName);
-    const isNew = !this.#table.has(key, entryName);
-    if (isNew) this.#checkKey(key);
-    this.#table.write(key, { json, data }, isNew ? "new" : "replaced", entryName);
-    this.#values.open?.set(this.#opened(key, entryName, value, data), old);
-  }
-
-  delete(given: unknown): boolean {
-    this.#values.checkWritable();
-    const key = this.#storedKey(given);
-    const entryName = this.#table.prefix + key;
-    if (!this.#table.has(key, entryName)) return false;
-    const old = this.#values.open?.use(entryName);
-    this.#table.delete(key);
-    this.#values.open?.delete(old);
-    return true;
+  delete(key: unknown): boolean {
+    return this.#access.delete(key);
   }
 
   *entries(range: Range<IndexKey> = {}): Generator<[IndexKey, Json]> {
-    for (const key of checkedKeys(this.#table, this.#storedRange(range)))
-      yield [givenKey(this.#table.rules, key), this.#valueAt(key) as Json];
+    const access = this.#access;
+    for (const entry of this.#entriesIn(range)) yield [access.keyAt(entry), access.valueAt(entry)];
   }
 
   *keys(range: Range<IndexKey> = {}): Generator<IndexKey> {
-    for (const key of checkedKeys(this.#table, this.#storedRange(range)))
-      yield givenKey(this.#table.rules, key);
+    for (const entry of this.#entriesIn(range)) yield this.#access.keyAt(entry);
   }
 
   page(given: Range<IndexKey> = {}): CollectionPage<Json, IndexKey> {
-    const table = this.#table;
+    const access = this.#access;
     const range = this.#storedRange(given);
-    const errorOf = rangeErrorOf(table);
+    const errorOf = this.#rangeError;
     checkRange(range, errorOf);
-    checkKeyCursor(range, (key) => table.has(key), errorOf);
+    checkKeyCursor(range, (key) => this.#table.has(key), errorOf);
     if (range.after) checkWithin(range, range.after, errorOf);
-    const page = givenPage(table.rules, pageOf(keysIn(table.keys, range), this.#entryAt, range, errorOf));
-    return page.more ? { ...page, next: givenKey(table.rules, page.next as string) } : page;
+    const { entries, last } = pageOf(
+      access,
+      { places: access.entriesIn(range), areRows: false },
+      range,
+      errorOf,
+    );
+    return last === undefined ? { entries, more: false } : { entries, more: true, next: access.keyAt(last) };
   }
 
   count(range?: Range<IndexKey>): number {
@@ -122,12 +83,12 @@ export class StoredCollection {
   }
 
   sum(field: string, range?: Range<IndexKey>): number {
-    return sumOf(this.#table, this.#values, field, (errorOf) => this.#select(range, errorOf));
+    return sumOf(this.#table, this.#changes, field, (errorOf) => this.#select(range, errorOf));
   }
 
   index(name: string): StoredIndex {
     const { name: collection, rules } = this.#table;
-    if (rules.indexes.has(name)) return new StoredIndex(name, this.#table, this.#values, this.#entryAt);
+    if (rules.indexes.has(name)) return new StoredIndex(name, this.#table, this.#changes, this.#access);
     countValue(name);
     const declared =
       rules.indexes.size === 0
@@ -136,47 +97,10 @@ export class StoredCollection {
     throw new Error(`${collection} has no index ${quoted(String(name))}: ${declared}`);
   }
 
-  readonly #entryAt = (key: string): SizedEntry => {
-    countAccess(ACCESS_STEPS.listedEntry);
-    if (this.#values.open !== null) return { key, value: this.#valueAt(key) as Json, storedBytes: undefined };
-    const bytes = present(this.#table.read(key), "an entry for each key");
-    return { key, value: readOnly(parseStored(decodeUtf8(bytes))), storedBytes: bytes.length };
-  };
-
-  #opened(key: string, name: string, value: Json, data: CheckedData): OpenValue {
-    return { owner: this.#owner, key, name, value, data };
-  }
-
-  #save(open: OpenValue): void {
-    countAccess(ACCESS_STEPS.collection);
-    const data = readValue(this.#table, open.key, open.value);
-    if (!isSameData(data, open.data))
-      this.#table.write(open.key, { json: valueJson(this.#table.name, data), data }, "in place", open.name);
-    open.data = data;
-  }
-
-  #checkSkipped({ key, value, data: before }: OpenValue, lookedUp: readonly LookedUp[]): void {
-    const table = this.#table;
-    const data = readValue(this.#table, key, value);
-    if (isSameData(data, before)) return;
-    const missed = lookedUp.find(
-      (each) => table.shownBy(each, key, data) !== table.shownBy(each, key, before),
-    );
-    if (missed === undefined) return;
-    const reader = missed === null ? "a sum" : `a lookup in the index ${missed}`;
-    throw new Error(
-      `${reader} may have missed a change in place of the entry ${shownKey(table.rules, key)} of ${table.name}: ` +
-        "in a command with this many lookups, get the entry again directly before the change",
-    );
-  }
-
-  #storedKey(key: unknown): string {
-    const { name, rules } = this.#table;
-    if (rules.keyType !== undefined) return storedKey(name, rules.keyType, key);
-    if (typeof key === "string") return key;
-    const couldBeTyped = typeof key === "number" || Array.isArray(key);
-    const advice = ": for numbers and lists, declare the collection with withKey";
-    throw new PlainDataError(`a key in ${name} is text${couldBeTyped ? advice : `, not ${typeof key}`}`);
+  #entriesIn(given: Range<IndexKey>): Iterable<unknown> {
+    const range = this.#storedRange(given);
+    checkRange(range, this.#rangeError);
+    return limited(this.#access.entriesIn(range), range.limit);
   }
 
   #storedRange(range: Range<IndexKey>): Range {
@@ -194,31 +118,13 @@ export class StoredCollection {
     return stored;
   }
 
-  #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [OrderedKeys, Range] {
+  #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [KeySet, Range] {
     checkOptions(range, BOUND_NAMES, errorOf);
     const stored = this.#storedRange(range ?? {});
     checkRange(stored, errorOf);
     return [this.#table.keys, stored];
   }
 
-  #checkKey(key: string): void {
-    if (!isWellFormed(key)) throw new PlainDataError("a key with half of a surrogate pair is not plain data");
-    if (exceedsBytes(key, KEY_BYTES_MAX))
-      throw new Error(
-        `a key in ${this.#table.name} has ${utf8Length(key)} bytes, and may have ${KEY_BYTES_MAX}`,
-      );
-  }
+  readonly #rangeError: ErrorOf = (message) => new Error(`a range of ${this.#table.name}: ${message}`);
 }
-
 freezeClass(StoredCollection);
-
-/** Checks a range, and returns its stored keys. */
-function checkedKeys(table: Table, range: Range): Generator<string> {
-  checkRange(range, rangeErrorOf(table));
-  const keys = keysIn(table.keys, range);
-  return range.limit === undefined ? keys : firstOf(keys, range.limit);
-}
-
-function rangeErrorOf({ name }: Table): ErrorOf {
-  return (message) => new Error(`a range of ${name}: ${message}`);
-}

@@ -5,52 +5,51 @@ import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
-import { countValue } from "../values/function-guard.ts";
-import { WORK } from "../values/work.ts";
-import type { CollectionChanges } from "./collection-changes.ts";
+import { countAccess, countValue } from "../values/function-guard.ts";
+import { ACCESS_STEPS, WORK } from "../values/work.ts";
+import type { Changes, KeySet } from "./changes.ts";
+import type { EntryAccess } from "./entry-access.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
-import { keyInRow } from "./index-key.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import type { OnBatch, OrderedKeys } from "./ordered-keys.ts";
 import { checkIndexCursor, checkWithin, cursorOf, type ErrorOf } from "./page-cursor.ts";
-import { BOUND_NAMES, boundsOf, keysIn, pageOf, rangeOfRows, type SizedEntry } from "./ranges.ts";
+import { BOUND_NAMES, boundsOf, limited, pageOf, rangeOfRows } from "./ranges.ts";
 import type { Table } from "./table.ts";
-import { givenKey, givenPage } from "./typed-keys.ts";
 
 /** An index as a service's functions get it. */
 export class StoredIndex {
   readonly #name: string;
   readonly #table: Table;
-  readonly #values: CollectionChanges;
-  readonly #entryAt: (key: string) => SizedEntry;
+  readonly #changes: Changes;
+  readonly #access: EntryAccess;
 
-  constructor(name: string, table: Table, values: CollectionChanges, entryAt: (key: string) => SizedEntry) {
+  constructor(name: string, table: Table, changes: Changes, access: EntryAccess) {
     this.#name = name;
     this.#table = table;
-    this.#values = values;
-    this.#entryAt = entryAt;
+    this.#changes = changes;
+    this.#access = access;
     Object.freeze(this);
   }
 
   *entries(range?: IndexRange): Generator<[IndexKey, Json]> {
-    for (const key of this.#storedKeys(range, true))
-      yield [givenKey(this.#table.rules, key), this.#entryAt(key).value];
+    const access = this.#access;
+    for (const entry of this.#entriesIn(range, true)) {
+      const key = access.keyAt(entry);
+      countAccess(ACCESS_STEPS.listedEntry);
+      yield [key, access.valueAt(entry)];
+    }
   }
 
   *keys(range: IndexRange = {}): Generator<IndexKey> {
-    for (const key of this.#storedKeys(range)) yield givenKey(this.#table.rules, key);
+    for (const entry of this.#entriesIn(range)) yield this.#access.keyAt(entry);
   }
 
   page(range: IndexRange = {}): CollectionPage<Json, IndexKey> {
+    const access = this.#access;
     const rows = this.#rangeOfRows(range);
-    const entryAt = (row: string): SizedEntry => this.#entryAt(keyInRow(row));
-    const onBatch = this.#entriesAhead(rows.limit ?? COLLECTION_LIMITS.pageEntries);
-    const page = givenPage(
-      this.#table.rules,
-      pageOf(keysIn(this.#rows(), rows, onBatch), entryAt, rows, this.#rangeError),
-    );
-    if (!page.more) return page;
-    return { ...page, next: cursorOf(this.#identity(), rows, page.next as string) };
+    const places = access.rowsIn(this.#completeId(), rows, rows.limit ?? COLLECTION_LIMITS.pageEntries);
+    const { entries, last } = pageOf(access, { places, areRows: true }, rows, this.#rangeError);
+    if (last === undefined) return { entries, more: false };
+    return { entries, more: true, next: cursorOf(this.#identity(), rows, access.textAt(last)) };
   }
 
   count(range?: IndexRange): number {
@@ -58,36 +57,19 @@ export class StoredIndex {
   }
 
   sum(field: string, range?: IndexRange): number {
-    return sumOf(this.#table, this.#values, field, (errorOf) => this.#select(range, errorOf));
+    return sumOf(this.#table, this.#changes, field, (errorOf) => this.#select(range, errorOf));
   }
 
-  #select(range: IndexRange | undefined, errorOf: ErrorOf): [OrderedKeys, Range] {
+  #select(range: IndexRange | undefined, errorOf: ErrorOf): [KeySet, Range] {
     checkOptions(range, { equals: true, ...BOUND_NAMES }, errorOf);
     const rows = this.#rangeOfRows(range ?? {}, errorOf);
-    return [this.#rows(), rows];
+    return [this.#table.rows(this.#completeId()), rows];
   }
 
-  /** Reads ahead the entries of the first `limit` rows. Neighbouring rows have their entries on different pages. */
-  #entriesAhead(limit = Number.POSITIVE_INFINITY): OnBatch {
-    const { prefix } = this.#table;
-    let left = limit;
-    return (names, start) => {
-      this.#values.readAhead(() => names.slice(0, left).map((name) => prefix + keyInRow(name.slice(start))));
-      left = Math.max(0, left - names.length);
-    };
-  }
-
-  *#storedKeys(range: IndexRange = {}, withEntries = false): Generator<string> {
+  #entriesIn(range: IndexRange = {}, withValues = false): Iterable<unknown> {
     const rows = this.#rangeOfRows(range);
-    // A loop that moves its entries ahead in the index would otherwise meet them again, and might never end.
-    const yielded = new Set<string>();
-    for (const row of keysIn(this.#rows(), rows, withEntries ? this.#entriesAhead(rows.limit) : undefined)) {
-      const key = keyInRow(row);
-      if (yielded.has(key)) continue;
-      yielded.add(key);
-      yield key;
-      if (yielded.size === rows.limit) return;
-    }
+    const ahead = withValues ? (rows.limit ?? Number.POSITIVE_INFINITY) : 0;
+    return limited(this.#access.entriesByIndex(this.#completeId(), rows, ahead), rows.limit);
   }
 
   #rangeOfRows(range: IndexRange, errorOf = this.#rangeError): Range {
@@ -103,13 +85,13 @@ export class StoredIndex {
     return `${this.#table.name}:${id}:${this.#name}`;
   }
 
-  /** The rows, with the running command's changes. Throws if the index is incomplete. */
-  #rows(): OrderedKeys {
+  /** Brings the rows up to date with the running command, and returns their id. Throws if the index is incomplete. */
+  #completeId(): number {
     // Values that the command has changed in place may have other keys by now.
-    this.#values.open?.saveForLookup(this.#table.name, this.#name);
+    this.#changes.saveForLookup(this.#table.name, this.#name);
     const index = this.#table.layout.indexes.find(({ name }) => name === this.#name);
     const { id, isComplete } = present(index, "a record of each index");
-    if (isComplete) return this.#table.rows(id);
+    if (isComplete) return id;
     throw incompleteError(this.#table, "the index", this.#name);
   }
 
@@ -120,10 +102,10 @@ export class StoredIndex {
 freezeClass(StoredIndex);
 
 /** Checks the range of a count or sum, and returns what it selects. */
-type Select = (errorOf: ErrorOf) => [OrderedKeys, Range];
+type Select = (errorOf: ErrorOf) => [KeySet, Range];
 
 /** The sum of a field over a range of a collection or an index. */
-export function sumOf(table: Table, values: CollectionChanges, field: string, select: Select): number {
+export function sumOf(table: Table, changes: Changes, field: string, select: Select): number {
   const { fields = [], columns, isComplete } = table.layout.sums ?? {};
   const at = fields.indexOf(field);
   if (at < 0) {
@@ -131,8 +113,8 @@ export function sumOf(table: Table, values: CollectionChanges, field: string, se
     throw new Error(`${table.name} has no summed field ${quoted(String(field))}: declare it with withSums`);
   }
   if (!isComplete) throw incompleteError(table, "the sum", field);
-  values.open?.saveForLookup(table.name, null);
-  values.work.units += WORK.summedField * fields.length;
+  changes.saveForLookup(table.name, null);
+  changes.work.units += WORK.summedField * fields.length;
   return numberOf(totalOf(table, "sum", select).sums[columns?.[at] ?? at]);
 }
 

@@ -1,9 +1,8 @@
 import type { CollectionRules } from "../storage/collection-rules.ts";
-import type { CollectionChanges } from "./collection-changes.ts";
+import type { Changes, KeySet } from "./changes.ts";
 import { duplicateKey, indexBuilding, indexIncomplete } from "./errors.ts";
 import { decodeIndexKey, hasNull, keyInRow, rowOf } from "./index-key.ts";
 import type { IndexRecord, Layout } from "./layout.ts";
-import type { OrderedKeys } from "./ordered-keys.ts";
 import { firstOf, keysIn } from "./ranges.ts";
 import type { EntryWrite, StoredEntry } from "./stored-entry.ts";
 import { showKey, shownKey } from "./typed-keys.ts";
@@ -11,18 +10,18 @@ import { showKey, shownKey } from "./typed-keys.ts";
 /** What the checks need of a `Table`. */
 interface IndexedTable {
   readonly name: string;
-  readonly prefix: string;
   readonly rules: CollectionRules;
-  rows(id: number): OrderedKeys;
+  rows(id: number): KeySet;
+  saveValue(key: string): void;
   tryUpdate(layout: Layout, key: string, entry: StoredEntry): StoredEntry | Error;
 }
 
 /** Keeps two entries of a collection from having the same key in a unique index. */
 export class UniqueIndexes {
   readonly #table: IndexedTable;
-  readonly #changes: CollectionChanges;
+  readonly #changes: Changes;
 
-  constructor(table: IndexedTable, changes: CollectionChanges) {
+  constructor(table: IndexedTable, changes: Changes) {
     this.#table = table;
     this.#changes = changes;
   }
@@ -42,7 +41,7 @@ export class UniqueIndexes {
       if (isDeferred) this.#changes.checkAtEnd(() => check(1));
       else {
         // The command may have given the other entry another key in place.
-        for (const holder of holders) this.#changes.open?.saveOne(this.#table.prefix + holder);
+        for (const holder of holders) this.#table.saveValue(holder);
         check(0);
       }
     }

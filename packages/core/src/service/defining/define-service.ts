@@ -284,9 +284,10 @@ function beginningOf(definition: AnyDefinition, form: StoredForm): Beginning<obj
     return {
       schema,
       parameter: parameterAt(initial, 1),
-      hold: (founding, isProvisional) =>
+      hold: (founding, isProvisional, featureLevel) =>
         new CollectionsState(layouts, {
           isProvisional,
+          featureLevel,
           initial: initial && ((state) => initial(state as never, founding)),
         }),
       empty: () => new CollectionsState(layouts),

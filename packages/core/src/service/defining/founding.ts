@@ -10,7 +10,7 @@ import { applySchema, type StandardSchema } from "../values/standard-schema.ts";
 /** How a defined service gets its first state. */
 export interface Beginning<State> {
   /** Runs `initial` and returns the resulting state. A provisional one holds only until the founding data is known. */
-  readonly hold: (founding: unknown, isProvisional: boolean) => HeldState<State>;
+  readonly hold: (founding: unknown, isProvisional: boolean, featureLevel?: number) => HeldState<State>;
   /** A state without content, into which the first state can be loaded. */
   readonly empty: () => HeldState<State>;
   /**
@@ -39,6 +39,7 @@ export function foundState<State>(
   name: string,
   beginning: Beginning<State>,
   founding: Json | undefined,
+  featureLevel?: number,
 ): HeldState<State> {
   const { hold, parameter, schema } = beginning;
   if (founding !== undefined && parameter === "none") {
@@ -62,7 +63,9 @@ export function foundState<State>(
   const unused = [checkedCopy()];
   try {
     // `initial` may change its data, so a second run gets a copy of its own.
-    return functionGuard().pure(() => hold(unused.length > 0 ? unused.pop() : checkedCopy(), false));
+    return functionGuard().pure(() =>
+      hold(unused.length > 0 ? unused.pop() : checkedCopy(), false, featureLevel),
+    );
   } catch (error) {
     const message = `the function initial of the service "${name}" failed: ${errorText(error)}${advice}`;
     throw withOriginal(new ConfigurationError(message), error);

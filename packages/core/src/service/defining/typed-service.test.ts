@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
 import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import { collection } from "../collections/collection.ts";
+import { COLLECTION_LIMITS } from "../collections/limits.ts";
 import type { Service } from "../interface/service.ts";
-import { OPEN_BYTES_MAX } from "../storage/open-values.ts";
 import { decodeJson, encodeJson } from "../values/canonical-json.ts";
 import { defineService } from "./define-service.ts";
 
@@ -92,7 +92,10 @@ test("values of a collection are frozen in a query, and once a command has read 
   service.command(({ items }) => items.set("0", []));
   expect(() => service.query(change)).toThrow(TypeError);
   const large = "x".repeat(250_000);
-  const keys = Array.from({ length: Math.ceil(OPEN_BYTES_MAX / large.length) }, (_, index) => `k${index}`);
+  const keys = Array.from(
+    { length: Math.ceil(COLLECTION_LIMITS.openBytesMax / large.length) },
+    (_, index) => `k${index}`,
+  );
   service.command(({ items }) => keys.map((key) => items.set(key, [large])).length);
   const frozen = service.command(({ items }) => keys.filter((key) => Object.isFrozen(items.get(key))));
   expect(frozen).toEqual(keys.slice(-1));

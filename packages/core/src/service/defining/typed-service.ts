@@ -78,7 +78,8 @@ export class TypedService<State> implements Service {
     this.state = this.#heldState.pages;
     this.state.setFeatureLevel = (featureLevel, founding, continues = false) => {
       const isFirst = !continues && (this.#awaitsFounding || this.#isProvisional);
-      this.#start(founding, continues);
+      this.#heldState.useLevel?.(featureLevel);
+      this.#start(founding, continues, featureLevel);
       if (isFirst && rulesOf({ featureLevel }).reserves) checkFirstSize(id.name, this.state);
     };
   }
@@ -216,10 +217,10 @@ export class TypedService<State> implements Service {
     return empty();
   }
 
-  #start(founding: Json | undefined, continues: boolean): void {
+  #start(founding: Json | undefined, continues: boolean, featureLevel: number): void {
     this.#refuseAsyncFunctions();
     if (continues) this.#awaitsFounding = false;
-    else if (this.#awaitsFounding || this.#isProvisional) this.#makeFirstState(founding);
+    else if (this.#awaitsFounding || this.#isProvisional) this.#makeFirstState(founding, featureLevel);
     this.#isProvisional = false;
   }
 
@@ -237,8 +238,8 @@ export class TypedService<State> implements Service {
   }
 
   /** Makes the first state, under any guard against clocks and randomness that the caller has set up. */
-  #makeFirstState(founding: Json | undefined): void {
-    const { pages } = foundState(this.id.name, this.#parts.beginning, founding);
+  #makeFirstState(founding: Json | undefined, featureLevel?: number): void {
+    const { pages } = foundState(this.id.name, this.#parts.beginning, founding, featureLevel);
     this.state.load(Array.from({ length: pages.pageCount }, (_, index) => pages.page(index)));
     this.#awaitsFounding = false;
   }

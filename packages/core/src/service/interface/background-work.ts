@@ -65,5 +65,7 @@ export interface BackgroundWork {
   checkProgram(): void;
   /** Finds the indexes that were edited without a new version. */
   checkIndexes(check: IndexCheck): IndexChange[];
+  /** May change the state, so it must be called directly before each checkpoint, and only then. */
+  beforeCheckpoint(): void;
   readonly preparation: Preparation;
 }

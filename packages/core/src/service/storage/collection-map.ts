@@ -1,5 +1,7 @@
 import { ConfigurationError } from "../../kernel/configuration-error.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type { Entries, OrderedEntries, OrderedRange } from "../../state-tree/entries.ts";
+import type { SortedEntries } from "../../state-tree/sorted-entries.ts";
 import { keyOfText, textOfKey } from "../../state-tree/text-keys.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "../../state-tree/totals.ts";
 import { type EntryMap, isOrderedName, ORDERED_MARK } from "./entry-map.ts";
@@ -14,7 +16,14 @@ const keyOf = (name: string): Uint8Array => keyOfText(name, ORDERED_MARK.length)
  * mark. Before `moveInto`, and so in `testService`, all entries are in memory.
  */
 export class CollectionMap extends PagedMap implements EntryMap {
+  /** The level by whose rules the entries are stored. */
+  featureLevel: number = NEWEST_FEATURE_LEVEL;
   #sorted: SortedNames | undefined;
+
+  /** Whoever is told of changes by their names must see each write. */
+  sorted(): SortedEntries | undefined {
+    return this.onChange === undefined ? this.entries?.sorted?.() : undefined;
+  }
 
   override get(name: string | Uint8Array, isBrief?: boolean): Uint8Array | undefined {
     if (this.entries === null || !isOrderedName(name)) return super.get(name, isBrief);

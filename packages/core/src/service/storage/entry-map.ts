@@ -1,4 +1,5 @@
 import type { OrderedRange } from "../../state-tree/entries.ts";
+import type { SortedEntries } from "../../state-tree/sorted-entries.ts";
 import type { Total } from "../../state-tree/totals.ts";
 
 /** The beginning of the names that are stored in the ordered tree. No name in the hashed tree begins like this. */
@@ -15,6 +16,8 @@ export interface EntryMap {
   names(range: OrderedRange<string>): string[];
   /** As `Entries.readAhead`, for names of the ordered tree. */
   readAhead?(names: () => readonly string[]): void;
+  /** The state tree, if the ordered names may be read and written there directly. It holds for one call. */
+  sorted?(): SortedEntries | undefined;
   /** Without `withSums`, only the count need be right. */
   total(from: string, to: string, withSums: boolean): Total;
 }

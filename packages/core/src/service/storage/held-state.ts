@@ -8,6 +8,8 @@ export interface HeldState<State> {
   readonly pages: PagedState;
   /** Takes the key functions, conversions or serialization of an equal definition. */
   useFunctions?(functions: StateFunctions): void;
+  /** Stores and counts as this feature level does, from the next call on. */
+  useLevel?(featureLevel: number): void;
   /** Runs a command. If it throws, the state is as it was before. */
   change<Result>(run: (state: State) => Result, invocation?: Invocation): Result;
   /** The encoded keys and values that the running command has written; "unreadable" for a change in a user's encoding. */

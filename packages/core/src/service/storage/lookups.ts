@@ -1,6 +1,5 @@
 // A lookup in an index, and a sum, must see the changes that its command has made in place. Only reading a value
 // again finds those changes, so a command with n lookups and n values would read n² values.
-import type { CheckedData, Json } from "../values/checked-data.ts";
 
 /** How many values a command's bounded lookups in one collection read again in all. */
 export const REREAD_VALUES_MAX = 10_000;
@@ -10,32 +9,21 @@ export const RECENT_VALUES = 8;
 /** The name of an index, or null for the sums. */
 export type LookedUp = string | null;
 
-/** An object that the running command got from a collection or set in a collection. */
-export interface OpenValue {
-  readonly owner: ValueOwner;
-  readonly key: string;
-  /** The name of the entry. */
-  readonly name: string;
-  value: Json;
-  /** The value as its collection has it. */
-  data: CheckedData;
-}
-
 /** The collection of open values. */
-export interface ValueOwner {
+export interface ValueOwner<Open> {
   readonly name: string;
-  /** Writes a value if it differs from its `data`, and renews `data`. Throws if the value is no longer valid. */
-  save(open: OpenValue): void;
-  /** Throws if the value differs from its `data` in a way that these lookups would have shown. */
-  checkSkipped(open: OpenValue, lookedUp: readonly LookedUp[]): void;
+  /** Writes a value if it has changed since it was last saved. Throws if the value is no longer valid. */
+  save(open: Open): void;
+  /** Throws if the value has changed in a way that these lookups would have shown. */
+  checkSkipped(open: Open, lookedUp: readonly LookedUp[]): void;
 }
 
-/** The lookups of one command in one collection. */
-export class Lookups {
+/** The lookups of one command in one collection. The `name` of an open value stands for its entry. */
+export class Lookups<Open extends { readonly name: unknown; readonly owner: ValueOwner<Open> }> {
   /** The values that the next lookup reads again. If `#isBounded`, the least recently used comes first. */
-  readonly #reread = new Map<string, OpenValue>();
+  readonly #reread = new Map<unknown, Open>();
   /** For each other value, the number of the last lookup that has read it. */
-  readonly #skipped = new Map<OpenValue, number>();
+  readonly #skipped = new Map<Open, number>();
   /** The number of the last lookup in each index. */
   readonly #last = new Map<LookedUp, number>();
   readonly #isBounded: boolean;
@@ -61,7 +49,7 @@ export class Lookups {
   }
 
   /** Has the next lookups read a value. Throws if earlier lookups may have missed a change of the value. */
-  include(open: OpenValue): void {
+  include(open: Open): void {
     const seen = this.#skipped.get(open);
     if (seen !== undefined) {
       const later = [...this.#last].filter(([, number]) => number > seen).map(([lookedUp]) => lookedUp);
@@ -73,7 +61,7 @@ export class Lookups {
   }
 
   /** For a value that is included. */
-  remove({ name }: OpenValue): void {
+  remove({ name }: Open): void {
     this.#reread.delete(name);
   }
 }

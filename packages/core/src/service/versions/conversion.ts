@@ -88,6 +88,8 @@ export function rulesIn(form: StoredForm): LayoutRules {
 /** The change of collections from one version to the next. */
 export interface CollectionsUpgrade {
   readonly version: string;
+  /** Of the epoch that ends with the conversion. */
+  readonly featureLevel: number;
   readonly from: LayoutRules;
   readonly to: LayoutRules;
   readonly convert: Convert | undefined;
@@ -104,11 +106,11 @@ export interface CollectionsUpgrade {
  */
 export function convertCollections(entries: EntryMap, upgrade: CollectionsUpgrade): void {
   type Named = Readonly<Record<string, Collection<unknown>>>;
-  const { from, to, convert } = upgrade;
+  const { from, to, convert, featureLevel } = upgrade;
   // The rules of `to` replace those of `from`. `convert` can see the order of the names, so that order must stay.
   const both = new Map([...[...from].map(([name, each]) => [name, withoutIndexes(each)] as const), ...to]);
-  const before = new CollectionsState<Named>(from, { entries });
-  const after = new CollectionsState<Named>(both, { entries, upgrade });
+  const before = new CollectionsState<Named>(from, { entries, featureLevel });
+  const after = new CollectionsState<Named>(both, { entries, upgrade, featureLevel });
   after.upgrade((state) => {
     try {
       before.read((unconverted) => synchronous(convert?.(state as never, unconverted as never), "convert"));

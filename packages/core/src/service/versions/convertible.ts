@@ -1,4 +1,5 @@
 import { invariant, present } from "../../kernel/invariant.ts";
+import { NEWEST_FEATURE_LEVEL } from "../../kernel/rules.ts";
 import type { Entries } from "../../state-tree/entries.ts";
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { refuseEarlierRules } from "../interface/rules-name.ts";
@@ -60,6 +61,7 @@ export const OWN_CONVERTERS: Converters = {
 /** A version in the line of an upgrade. */
 type Step = Succession & {
   readonly version: string;
+  readonly featureLevel: number;
   readonly endsTrial: boolean;
   readonly preparedFor: string | undefined;
   readonly converters: Converters;
@@ -75,6 +77,8 @@ export class Convertible {
   /** The running version, then the later ones. */
   #versions: readonly ServiceVersion[];
   #converters = OWN_CONVERTERS;
+  /** The feature level, for a state without collections. Collections know theirs. */
+  #levelOfPages = NEWEST_FEATURE_LEVEL;
   #writes: PendingEntries["writes"] = new Map();
   readonly #runningState: PagedState;
   /**
@@ -132,6 +136,7 @@ export class Convertible {
       ...present(each.succession, "versions that defineService made"),
       version: each.version,
       converters: this.#converters,
+      featureLevel: (this.#runningState as Partial<CollectionMap>).featureLevel ?? this.#levelOfPages,
       endsTrial: supervise !== UNSUPERVISED && each.version === version,
       preparedFor: supervise === UNSUPERVISED ? version : undefined,
     }));
@@ -176,7 +181,10 @@ export class Convertible {
       takeDirty: () => current().takeDirty(),
       page: (index) => current().page(index),
       load: (pages) => this.#load(pages),
-      setFeatureLevel: (...given) => this.#runningState.setFeatureLevel?.(...given),
+      setFeatureLevel: (featureLevel, ...origin) => {
+        this.#levelOfPages = featureLevel;
+        this.#runningState.setFeatureLevel?.(featureLevel, ...origin);
+      },
     };
     const unlessConverted = (method: "apply" | "query"): Service["apply"] => {
       return (body, invocation) => {
@@ -228,14 +236,16 @@ function prepareCollections(
     bytes?.length,
   );
   try {
-    for (const [index, { version, form, convert, endsTrial, preparedFor, converters }] of steps.entries()) {
+    for (const [index, step] of steps.entries()) {
+      const { version, featureLevel, form, convert, endsTrial, preparedFor, converters } = step;
       const from = steps[index - 1]?.form;
       if (from?.kind === "snapshot" && form.kind === "collections") {
         const state = { bytes: present(bytes, "a serialized state").slice(), from: from.snapshots };
-        converters.moveIntoCollections(entries, { ...state, version, to: form.rules, convert });
+        converters.moveIntoCollections(entries, { ...state, version, featureLevel, to: form.rules, convert });
       } else if (from?.kind === "collections" && form.kind === "collections")
         converters.convertCollections(entries, {
           version,
+          featureLevel,
           from: rulesIn(from),
           to: rulesIn(form),
           convert,

@@ -1,5 +1,5 @@
 import { Catalog } from "../collections/catalog.ts";
-import { CollectionChanges } from "../collections/collection-changes.ts";
+import { CATALOG_NAME } from "../collections/changes.ts";
 import {
   amountsOf,
   checkValue,
@@ -8,7 +8,8 @@ import {
   storedData,
 } from "../collections/entry-functions.ts";
 import { causeOf } from "../collections/errors.ts";
-import { decodeEntry } from "../collections/stored-entry.ts";
+import { OpenChanges } from "../collections/open/open-changes.ts";
+import { RowReader } from "../collections/rows/row-reader.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
 
@@ -35,8 +36,9 @@ interface Side {
 export function entryInspector(running: Side, next: Side): EntryInspector {
   const before = catalogOf(running);
   const after = catalogOf(next);
+  const rows = new RowReader(next.entries.get(CATALOG_NAME));
   return (name, key, stored) => {
-    const entry = decodeEntry(stored);
+    const entry = rows.decode(name, stored);
     const layout = after.layoutOf(name);
     const rules = next.rules.get(name);
     // The status names a failed entry already, and that entry must not block the version that repairs others.
@@ -60,7 +62,7 @@ export function entryInspector(running: Side, next: Side): EntryInspector {
 }
 
 function catalogOf({ entries, rules }: Side): Catalog {
-  const catalog = new Catalog(new CollectionChanges(entries), rules);
+  const catalog = new Catalog(new OpenChanges(entries), rules);
   catalog.load();
   return catalog;
 }

@@ -1,6 +1,4 @@
-import { CollectionChanges } from "../collections/collection-changes.ts";
-import { keysOf, type OrderedKeys } from "../collections/ordered-keys.ts";
-import { firstOf } from "../collections/ranges.ts";
+import { endOfPrefix, PREFIXES } from "../collections/changes.ts";
 import type { CollectionMap } from "../storage/collection-map.ts";
 import { type EntryMap, isOrderedName, ORDERED_MARK } from "../storage/entry-map.ts";
 import type { Inspection } from "./entry-inspector.ts";
@@ -29,7 +27,7 @@ export class EntryScan {
     this.#map = map;
     this.#collections = new Set(collections);
     this.#generation = map.generation;
-    this.#total = collections.reduce((sum, name) => sum + keysIn(map, name).size, 0);
+    this.#total = collections.reduce((sum, name) => sum + map.total(...boundsOf(name), false).count, 0);
     this.#batches = this.#inKeyOrder();
     map.onChange = this.#onChange;
   }
@@ -90,18 +88,20 @@ export class EntryScan {
 
   *#inKeyOrder(): Generator<string[]> {
     for (const name of this.#collections) {
-      for (let first = ""; ;) {
-        const keys = [...firstOf(keysIn(this.#map, name).between(first), BATCH_KEYS)];
-        if (keys.length === 0) break;
-        first = `${keys.at(-1)}\0`;
-        yield keys.map((key) => `${name}:${key}`);
+      const [first, to] = boundsOf(name);
+      for (let from = first; ;) {
+        const names = this.#map.names({ from, to, reverse: false, limit: BATCH_KEYS });
+        if (names.length === 0) break;
+        from = `${names.at(-1)}\0`;
+        yield names.map((each) => each.slice(ORDERED_MARK.length));
       }
     }
   }
 }
 
-function keysIn(map: EntryMap, collection: string): OrderedKeys {
-  return keysOf(new CollectionChanges(map), collection);
+function boundsOf(collection: string): [from: string, to: string] {
+  const prefix = ORDERED_MARK + PREFIXES.ofEntries(collection);
+  return [prefix, endOfPrefix(prefix)];
 }
 
 /** The collection in the name of an entry. The name of any other record gives no collection's name. */

@@ -10,6 +10,8 @@ import type { Convert } from "./conversion.ts";
 /** The change from a version without collections to one that has them. */
 export interface StateMove {
   readonly version: string;
+  /** Of the epoch that ends with the move. */
+  readonly featureLevel: number;
   /** The serialized state, and how it is read. */
   readonly bytes: Uint8Array;
   readonly from: Snapshots<object>;
@@ -23,16 +25,18 @@ export interface StateMove {
  */
 export function moveIntoCollections(
   entries: EntryMap,
-  { version, bytes, from, to, convert }: StateMove,
+  { version, featureLevel, bytes, from, to, convert }: StateMove,
 ): void {
   const state = from.restore(bytes);
   // The methods of a list or of a class read what they like.
   const isRecord = Object.getPrototypeOf(Object.getPrototypeOf(state) ?? Object.prototype) === null;
   const unread = new Set<string | symbol>(isRecord ? Object.keys(state) : []);
   const before = isRecord ? withNotedUse(state, unread) : state;
-  new CollectionsState(to, { entries, upgrade: { version, from: new Map() } }).upgrade((collections) => {
-    synchronous(convert?.(collections as never, before as never), "convert");
-  });
+  new CollectionsState(to, { entries, featureLevel, upgrade: { version, from: new Map() } }).upgrade(
+    (collections) => {
+      synchronous(convert?.(collections as never, before as never), "convert");
+    },
+  );
   const [lost] = unread;
   if (lost === undefined) return;
   throw new Error(

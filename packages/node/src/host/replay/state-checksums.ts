@@ -1,6 +1,8 @@
 import { crc32 } from "node:zlib";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
+import type { BackgroundWork } from "@destiny/core/service/interface/background-work";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
+import type { SortedEntries } from "@destiny/core/state-tree/sorted-entries";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
 
 type MapMembers = Pick<PagedState, "moveInto">;
@@ -68,7 +70,7 @@ export class StateChecksums {
         return state.pageCount;
       },
       setFeatureLevel: (...given) => state.setFeatureLevel?.(...given),
-      background: state.background,
+      background: state.background && this.#observeBackground(state.background),
       view: state.view,
       onCheckpoint: state.onCheckpoint,
       observe: state.observe,
@@ -83,6 +85,18 @@ export class StateChecksums {
     };
   }
 
+  /** A replica that starts from a checkpoint does not repeat what was written for it, so that counts for no entry. */
+  #observeBackground(background: BackgroundWork): BackgroundWork {
+    return {
+      ...background,
+      beforeCheckpoint: () => {
+        const checksum = this.#writesChecksum;
+        background.beforeCheckpoint();
+        this.#writesChecksum = checksum;
+      },
+    };
+  }
+
   #observeMap(state: PagedState): MapMembers {
     return {
       moveInto: (entries) => {
@@ -94,8 +108,14 @@ export class StateChecksums {
 
   #observeEntries(entries: Entries): Entries {
     const { tree, ordered } = entries;
+    let last: { readonly target: SortedEntries; readonly observed: SortedEntries } | undefined;
     return {
       tree,
+      sorted: () => {
+        const target = entries.sorted?.();
+        if (last?.target !== target) last = target && { target, observed: this.#observeSorted(target) };
+        return last?.observed;
+      },
       entries: () => entries.entries(),
       ...this.#observeWrites(entries),
       ordered: ordered && {
@@ -106,18 +126,36 @@ export class StateChecksums {
     };
   }
 
-  #observeWrites(entries: MapMethods): MapMethods {
-    const add = (checksum: number): void => {
-      if (this.#writesChecksum !== null) this.#writesChecksum = (this.#writesChecksum + checksum) >>> 0;
+  /** A write has the same checksum as through `ordered`, whose keys lack the byte of their part. */
+  #observeSorted(sorted: SortedEntries): SortedEntries {
+    return {
+      find: sorted.find.bind(sorted),
+      step: sorted.step.bind(sorted),
+      total: sorted.total.bind(sorted),
+      put: (entry, at) => {
+        this.#add(crc32(entry.bytes.subarray(entry.keyStart + 1, entry.end)));
+        sorted.put(entry, at);
+      },
+      delete: (entry, at) => {
+        this.#add(crc32(entry.bytes.subarray(entry.keyStart + 1, entry.valueStart), 1));
+        sorted.delete(entry, at);
+      },
     };
+  }
+
+  #add(checksum: number): void {
+    if (this.#writesChecksum !== null) this.#writesChecksum = (this.#writesChecksum + checksum) >>> 0;
+  }
+
+  #observeWrites(entries: MapMethods): MapMethods {
     return {
       get: (key, isBrief) => entries.get(key, isBrief),
       put: (key, value) => {
-        add(extendCrc(extendCrc(0, key), value));
+        this.#add(extendCrc(extendCrc(0, key), value));
         return entries.put(key, value);
       },
       delete: (key) => {
-        add(extendCrc(1, key));
+        this.#add(extendCrc(1, key));
         return entries.delete(key);
       },
     };

@@ -40,13 +40,13 @@ class SavedEntries implements SavedState {
 
   change(call: () => void): string {
     const map = this.#map;
-    const methods = { put: map.put, delete: map.delete };
+    const methods = { put: map.put, delete: map.delete, sorted: map.sorted };
     const saving = (write: EntryMap["put"]) => (name: string, value: Uint8Array) => {
       const before = this.#saved.get(name);
       this.#saved.set(name, before ? new Uint8Array(before) : null);
       return write.call(map, name, value);
     };
-    Object.assign(map, { put: saving(methods.put), delete: saving(methods.delete) });
+    Object.assign(map, { put: saving(methods.put), delete: saving(methods.delete), sorted: () => undefined });
     try {
       call();
     } finally {

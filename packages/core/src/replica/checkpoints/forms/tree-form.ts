@@ -86,6 +86,7 @@ export class TreeForm {
   /** Begins a checkpoint of the current state and the given orderer's part. */
   take(part: Uint8Array): Taking {
     this.#earlyWrite = null;
+    this.#service.background?.beforeCheckpoint();
     for (const each of this.#parts) each.copyToTree(this.#checkpointRoot === null);
     for (const each of this.#directParts) each.flush?.();
     this.#service.onCheckpoint?.();

@@ -1,12 +1,19 @@
-import type { Json } from "../values/canonical-json.ts";
-import { freezeData, freezeSources } from "../values/freeze-data.ts";
-import { type LookedUp, Lookups, type OpenValue } from "./lookups.ts";
+import { type LookedUp, Lookups, type ValueOwner } from "../../storage/lookups.ts";
+import type { Json } from "../../values/canonical-json.ts";
+import type { CheckedData } from "../../values/checked-data.ts";
+import { freezeData, freezeSources } from "../../values/freeze-data.ts";
+import { COLLECTION_LIMITS } from "../limits.ts";
 
-/**
- * How many bytes of JSON a command may read from collections and still change in place: 16 MiB. Later values
- * are frozen.
- */
-export const OPEN_BYTES_MAX: number = 16 * 1024 * 1024;
+/** An object that the running command got from a collection or set in a collection. */
+export interface OpenValue {
+  readonly owner: ValueOwner<OpenValue>;
+  readonly key: string;
+  /** The name of the entry. */
+  readonly name: string;
+  value: Json;
+  /** The value as its collection has it. */
+  data: CheckedData;
+}
 
 /**
  * The objects that the running command may change in place, by the name of their entry. They stay in memory
@@ -18,7 +25,7 @@ export class OpenValues {
   /** The values whose entries the command has set anew or deleted; null unless values are frozen at its end. */
   readonly #dropped: Json[] | null;
   /** By the names of the collections in which the command has made a lookup. */
-  #lookups: Map<string, Lookups> | undefined;
+  #lookups: Map<string, Lookups<OpenValue>> | undefined;
   readonly #isBounded: boolean;
   #bytesRead = 0;
 
@@ -51,10 +58,10 @@ export class OpenValues {
     return open;
   }
 
-  /** Counts a value that was read, and says whether the value is within {@link OPEN_BYTES_MAX}. */
+  /** Counts a value that was read, and says whether the value is within `openBytesMax`. */
   countRead(bytes: number): boolean {
     this.#bytesRead += bytes;
-    return this.#bytesRead <= OPEN_BYTES_MAX;
+    return this.#bytesRead <= COLLECTION_LIMITS.openBytesMax;
   }
 
   /** `old` is what {@link use} has given for the entry. */

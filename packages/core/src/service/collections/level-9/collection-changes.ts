@@ -1,13 +1,15 @@
-import type { OrderedRange } from "../../state-tree/entries.ts";
-import type { Total } from "../../state-tree/totals.ts";
-import { Scratch } from "../../wire/scratch.ts";
-import { pooledUtf8 } from "../../wire/utf8.ts";
-import type { EntryWatcher, KeyRange, StateObserver } from "../interface/state-observer.ts";
-import { BufferedWrites } from "../storage/buffered-writes.ts";
-import { type EntryMap, isOrderedName } from "../storage/entry-map.ts";
-import type { OpenValues } from "../storage/open-values.ts";
-import { PlainDataError } from "../values/data-errors.ts";
-import { WORK, type WorkMeter } from "../values/work.ts";
+import type { OrderedRange } from "../../../state-tree/entries.ts";
+import type { Total } from "../../../state-tree/totals.ts";
+import { Scratch } from "../../../wire/scratch.ts";
+import { pooledUtf8 } from "../../../wire/utf8.ts";
+import type { KeyRange, StateObserver } from "../../interface/state-observer.ts";
+import { BufferedWrites } from "../../storage/buffered-writes.ts";
+import { type EntryMap, isOrderedName } from "../../storage/entry-map.ts";
+import type { LookedUp } from "../../storage/lookups.ts";
+import { WORK, type WorkMeter } from "../../values/work.ts";
+import { type Changes, type Watchers, writeInQueryError } from "../changes.ts";
+import { OpenValues } from "./open-values.ts";
+import { OrderedKeys } from "./ordered-keys.ts";
 
 const VALUE = new Scratch(2_048);
 
@@ -16,13 +18,14 @@ const VALUE = new Scratch(2_048);
  * command succeeds, so a command that throws changes nothing. A read of a name is reported to the observer. A
  * read of a range counts as a read of the whole state, unless its caller passes the record that it has made.
  */
-export class CollectionChanges {
+export class CollectionChanges implements Changes {
+  readonly hasRowLayouts = false;
   /** The values that the running command may change in place; null outside a command. */
   open: OpenValues | null = null;
   /** The meter of the running command or query. */
   work: WorkMeter = { units: 0 };
   observer: StateObserver | undefined = undefined;
-  readonly watchers: Set<EntryWatcher> = new Set();
+  readonly #watchers: Watchers;
   readonly #saved: EntryMap;
   /** The buffered writes of the running command, null outside a command. */
   #changes: BufferedWrites | null = null;
@@ -33,14 +36,41 @@ export class CollectionChanges {
   /** The records that the running command stores when it succeeds, by name. */
   #records: Map<string, () => string> | undefined;
 
-  constructor(saved: EntryMap) {
+  constructor(saved: EntryMap, watchers: Watchers = new Set()) {
     this.#saved = saved;
+    this.#watchers = watchers;
+  }
+
+  keysWith(prefix: string): OrderedKeys {
+    return new OrderedKeys(this, prefix);
+  }
+
+  read<Result>(run: () => Result): Result {
+    return run();
+  }
+
+  saveValues(): void {
+    this.open?.save();
+  }
+
+  saveForLookup(collection: string, lookedUp: LookedUp): void {
+    this.open?.saveForLookup(collection, lookedUp);
+  }
+
+  pendingWrites(): (string | Uint8Array)[] {
+    return [...this.checkWritable().writes].flatMap(([name, value]) => (value ? [name, value] : []));
+  }
+
+  setRecord(name: string, text: string | null): void {
+    if (text === null) this.delete(name);
+    else this.set(name, text);
   }
 
   /**
    * Runs a function that may write, and applies its writes. If the function throws, the writes are discarded.
    */
-  change<Result>(run: () => Result, open: OpenValues): Result {
+  change<Result>(run: () => Result, isStrict: boolean): Result {
+    const open = new OpenValues(isStrict);
     this.#changes = new BufferedWrites(this.#saved);
     const changes = this.#changes.writes;
     this.open = open;
@@ -73,8 +103,8 @@ export class CollectionChanges {
 
   #apply(name: string, value: Uint8Array | null): void {
     this.observer?.wrote(name);
-    if (this.watchers.size > 0)
-      for (const watch of this.watchers) watch(name, value, this.#saved.get(name, true));
+    if (this.#watchers.size > 0)
+      for (const watch of this.#watchers) watch(name, value, this.#saved.get(name, true));
     if (value === null) this.#saved.delete(name);
     else this.#saved.put(name, value);
   }
@@ -175,7 +205,7 @@ export class CollectionChanges {
 
   /** Throws outside a command. Returns the command's writes. */
   checkWritable(): BufferedWrites {
-    if (this.#changes === null) throw new PlainDataError("a query does not change the state");
+    if (this.#changes === null) throw writeInQueryError();
     return this.#changes;
   }
 

@@ -1,15 +1,15 @@
-import { NO_SUMS, type Total } from "../../state-tree/totals.ts";
-import { seenDownTo, seenUpTo } from "../interface/state-observer.ts";
-import { ORDERED_MARK } from "../storage/entry-map.ts";
-import { freezeClass } from "../values/freeze-class.ts";
-import type { CollectionChanges } from "./collection-changes.ts";
+import type { OrderedRange } from "../../../state-tree/entries.ts";
+import { NO_SUMS, type Total } from "../../../state-tree/totals.ts";
+import { type KeyRange, type StateObserver, seenDownTo, seenUpTo } from "../../interface/state-observer.ts";
+import { ORDERED_MARK } from "../../storage/entry-map.ts";
+import { freezeClass } from "../../values/freeze-class.ts";
+import { endOfPrefix, type KeySet } from "../changes.ts";
 
 // The names of the entries that collections store. A collection's name has no colon and no number sign.
 //   an entry         NAME:KEY
 //   a failed key     NAME#!KEY
 //   an index's row   ##ID#ROW
 //   the catalog      ##, in the hashed tree
-export const CATALOG_NAME = "##";
 
 /** An iteration reads few keys at first, because many loops end early. */
 const BATCH = { first: 4, most: 64 };
@@ -17,24 +17,40 @@ const BATCH = { first: 4, most: 64 };
 /** Is told the names of the next keys of an iteration, and the length of their prefix. */
 export type OnBatch = (names: readonly string[], start: number) => void;
 
+/** What the keys need of `CollectionChanges`. */
+interface NamedChanges {
+  readonly observer: StateObserver | undefined;
+  has(name: string): boolean;
+  set(name: string, value: string): void;
+  delete(name: string): void;
+  names(range: OrderedRange<string>, recorded?: KeyRange): string[];
+  total(from: string, to: string, withSums: boolean, recorded?: KeyRange): Total;
+  size(prefix: string, end: string, recorded?: KeyRange): number;
+  resize(prefix: string, added: number): void;
+}
+
 /** The keys of a collection, its failed keys, or the rows of an index: all names with one prefix in the ordered tree. */
-export class OrderedKeys {
+export class OrderedKeys implements KeySet {
   readonly prefix: string;
   /** The lowest name above all names with the prefix. */
   readonly #end: string;
-  readonly #changes: CollectionChanges;
+  readonly #changes: NamedChanges;
   /** Counts changes, so that an iterator can detect a change during the iteration. */
   #version = 0;
 
-  constructor(changes: CollectionChanges, prefix: string) {
+  constructor(changes: NamedChanges, prefix: string) {
     this.#changes = changes;
     this.prefix = ORDERED_MARK + prefix;
-    this.#end = this.prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
+    this.#end = endOfPrefix(this.prefix);
   }
 
   get size(): number {
     const seen = this.#changes.observer?.readRange(this.prefix, "", undefined);
     return this.#changes.size(this.prefix, this.#end, seen);
+  }
+
+  has(key: string): boolean {
+    return this.#changes.has(this.prefix + key);
   }
 
   /** Adds a key, which must not be in the set yet. */
@@ -95,18 +111,3 @@ export class OrderedKeys {
 
 // The iterators of a collection inherit from these generators.
 freezeClass(OrderedKeys);
-
-/** The sorted keys of a collection. */
-export function keysOf(changes: CollectionChanges, collection: string): OrderedKeys {
-  return new OrderedKeys(changes, `${collection}:`);
-}
-
-/** The sorted keys of a collection's failed entries. */
-export function failedKeysOf(changes: CollectionChanges, collection: string): OrderedKeys {
-  return new OrderedKeys(changes, `${collection}#!`);
-}
-
-/** The sorted rows of an index. */
-export function rowsOf(changes: CollectionChanges, id: number): OrderedKeys {
-  return new OrderedKeys(changes, `${CATALOG_NAME}${id}#`);
-}
