@@ -12,6 +12,7 @@ const BENCHMARKS = {
     MANY_CLIENTS,
   ],
   attachments: ["memory, limited links, restarts and checkpoints with attachments"],
+  builds: ["the main loads of several benchmarks, compared with another build", MANY_CLIENTS],
   "catch-up": ["a replica that fetches a large state, with one thread and with more", SOURCES],
   counts: ["the JavaScript calls, system calls and bytes of one command"],
   crypto: ["signatures and certificates"],
@@ -29,6 +30,7 @@ const BENCHMARKS = {
   sim: ["the speed at which a large cluster is simulated", ["--max-old-space-size=8000"]],
   state: ["memory, restarts and checkpoints with a large state", SOURCES],
   tables: ["measures nothing: writes the tables of the README and the manual from the records"],
+  upkeep: ["an import, a restart and an export, compared with another build"],
   workloads: ["Kubernetes, watches and reads, compared with etcd or another build"],
 };
 

@@ -1,10 +1,9 @@
-import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { watchBusiestThread } from "@destiny/operator/local/resource-use";
+import { projectOf } from "../cluster/against.ts";
 import { BenchCluster, type ClusterPlan } from "../cluster/bench-cluster.ts";
-import { timeArrivals, timeCalls } from "../cluster/clients.ts";
+import { makeCalls, timeArrivals, timeCalls } from "../cluster/clients.ts";
 import { cpuMillisOf, peakMegabytesOf } from "../cluster/processes.ts";
 import { largest, sumOf } from "../cluster/statistics.ts";
 import * as ownLibrary from "./application-client.ts";
@@ -15,10 +14,14 @@ type Client = ownLibrary.ApplicationClient;
 /** How many users call, and how often they do so together at the light load. */
 export interface Demand {
   readonly users: number;
+  /** The users of the callers `crowd`. */
+  readonly crowd: number;
   readonly rate: number;
 }
 
 const BUNDLING_CONNECTIONS = 4;
+/** Handshakes beyond what a replica accepts at once would be refused and repeated. */
+const CONNECTING_MAX = 64;
 
 /** Starts a cluster with the defaults of `destiny init`. */
 export async function startDestiny(plan: ClusterPlan, state: State, demand: Demand): Promise<System> {
@@ -27,14 +30,9 @@ export async function startDestiny(plan: ClusterPlan, state: State, demand: Dema
   return new DestinySystem(cluster, () => connectClient(cluster, state), demand);
 }
 
-/** Copies the services and their clients into a project that has the packages of another build. */
+/** The services and their clients, with the packages of another build. */
 function libraryOf(checkout: string): Promise<typeof ownLibrary> {
-  const project = mkdtempSync(join(tmpdir(), "destiny-bench-project-"));
-  process.on("exit", () => rmSync(project, { recursive: true, force: true }));
-  for (const folder of ["applications", "orders", "cluster"])
-    cpSync(join(import.meta.dirname, "..", folder), join(project, folder), { recursive: true });
-  writeFileSync(join(project, "package.json"), JSON.stringify({ type: "module" }));
-  symlinkSync(join(checkout, "node_modules"), join(project, "node_modules"));
+  const project = projectOf(checkout, ["applications", "orders", "cluster"]);
   return import(join(project, "applications/application-client.ts"));
 }
 
@@ -67,21 +65,18 @@ class DestinySystem implements System {
     return rows;
   }
 
-  async warmUp(load: LoadName, callers: Callers, seconds: number): Promise<Calls> {
-    const { users } = this.#demand;
-    await this.#keepClients({ alone: 1, light: users, users, bundled: BUNDLING_CONNECTIONS }[callers]);
+  async warmUp(load: LoadName, callers: Callers, calls: number): Promise<void> {
+    const { users, crowd } = this.#demand;
+    await this.#keepClients({ alone: 1, light: users, users, crowd, bundled: BUNDLING_CONNECTIONS }[callers]);
     // A key's first call costs more, and at the light load many keys would make it only in a turn.
-    await Promise.all(this.#clients.map((client) => client.call(load)));
-    return this.call(load, callers, seconds);
+    await makeCalls(this.#callersOf(load, "crowd"), this.#clients.length);
+    await makeCalls(this.#callersOf(load, callers === "light" ? "alone" : callers), calls);
   }
 
   async call(load: LoadName, callers: Callers, seconds: number): Promise<Calls> {
-    const { users, rate } = this.#demand;
+    const { rate } = this.#demand;
     const connections = this.#clients.length;
-    const calls = Array.from({ length: callers === "alone" ? 1 : users }, (_, at) => {
-      const client = present(this.#clients[at % connections], "a client of the warm-up");
-      return () => client.call(load);
-    });
+    const calls = this.#callersOf(load, callers);
     const start = performance.now();
     const times = await (callers === "light"
       ? timeArrivals(calls, seconds, rate)
@@ -116,6 +111,23 @@ class DestinySystem implements System {
     this.#cluster.stop();
   }
 
+  /** A function for each call that is under way. The users of a crowd wait in a queue for their turns. */
+  #callersOf(load: LoadName, callers: Callers): (() => Promise<unknown>)[] {
+    const clients = this.#clients;
+    const length = callers === "alone" ? 1 : this.#demand.users;
+    const waiting = [...clients];
+    const callNext = async (): Promise<void> => {
+      const client = present(waiting.shift(), "a user without a call");
+      await client.call(load);
+      waiting.push(client);
+    };
+    if (callers === "crowd") return Array.from({ length: Math.min(length, clients.length) }, () => callNext);
+    return Array.from({ length }, (_, at) => {
+      const client = present(clients[at % clients.length], "a client of the warm-up");
+      return () => client.call(load);
+    });
+  }
+
   async #onlyClient(): Promise<Client> {
     await this.#keepClients(1);
     return present(this.#clients[0], "a client");
@@ -126,7 +138,10 @@ class DestinySystem implements System {
     const spare = this.#clients.splice(count);
     this.#acknowledged += sumOf(spare.map((client) => client.acknowledged?.() ?? 0));
     await Promise.all(spare.map((client) => client.close()));
-    const length = count - this.#clients.length;
-    this.#clients.push(...(await Promise.all(Array.from({ length }, this.#connect))));
+    const connect = async () => this.#clients.push(await this.#connect());
+    await makeCalls(
+      Array.from({ length: CONNECTING_MAX }, () => connect),
+      count - this.#clients.length,
+    );
   }
 }

@@ -15,7 +15,7 @@ export const APPLICATION_OF = {
 } as const;
 
 /** Who makes the calls. The full loads come first, because V8 optimises a service only after many calls. */
-export const CALLERS = ["bundled", "users", "light", "alone"] as const;
+export const CALLERS = ["bundled", "users", "crowd", "light", "alone"] as const;
 
 export type Callers = (typeof CALLERS)[number];
 export type LoadName = keyof typeof APPLICATION_OF;
@@ -54,7 +54,7 @@ export interface System {
   watchBusiestThread?(): () => number;
   /** Returns the number of rows. */
   fill(): Promise<number>;
-  warmUp(load: LoadName, callers: Callers, seconds: number): Promise<unknown>;
+  warmUp(load: LoadName, callers: Callers, calls: number): Promise<void>;
   call(load: LoadName, callers: Callers, seconds: number): Promise<Calls>;
   sizes(): Promise<{ stateMegabytes: number; peakMegabytes: number }>;
   /** Kills all servers, and waits until a write succeeds again. */

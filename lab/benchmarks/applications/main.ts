@@ -15,7 +15,7 @@ import {
 import { namesOption, runToEnd } from "../cluster/command.ts";
 import { measuredCommit } from "../cluster/commit.ts";
 import { withCost } from "../cluster/processes.ts";
-import { largest, median, rounded } from "../cluster/statistics.ts";
+import { largest, median, millisOf, numberText, rounded } from "../cluster/statistics.ts";
 import { sizesOf } from "../orders/workload.ts";
 import { ARRANGEMENTS } from "../peers/record.ts";
 import { type Demand, startDestiny } from "./destiny-system.ts";
@@ -39,7 +39,10 @@ docs/performance.md describes the loads and the systems. The callers are:
   alone    one user, with one call at a time
   light    separate users, who together make --rate calls a second at random times (not for PostgreSQL)
   users    separate users, each with a key, a connection and one call under way
+  crowd    --crowd such users, who take turns so that as many calls are under way (not for PostgreSQL)
   bundled  as many calls under way on four connections, which send them in bundles
+A warm-up has a fifth of its calls for order entry, a twentieth for the callers alone and light, and half if other callers
+have come before.
 Each system is filled once for each application. After the turns it is killed and started again, and its data are checked.
 A failed call or check ends the run.`;
 
@@ -69,8 +72,9 @@ await runToEnd(
     .addOption(namesOption("systems", SYSTEMS))
     .option("--rounds <n>", "turns of each system", whole(1, 100), 3)
     .option("--seconds <n>", "time of each turn", whole(1, 600), 10)
-    .option("--warmup <n>", "seconds of the same calls before the first turn", whole(1, 600), 10)
+    .option("--warmup <n>", "calls before the first turn", whole(0, 1e7), 50_000)
     .option("--users <n>", "separate users, or bundled calls under way", whole(4, 4_096), 256)
+    .option("--crowd <n>", "users of the crowd", whole(4, 16_000), 2_000)
     .option("--rate <n>", "calls a second of the light load", whole(1, 10_000), 50)
     .option("--accounts <n>", "accounts, tickets or keys", whole(1, 1e8), 100_000)
     .option("--payments <n>", "payments that are stored beforehand", whole(0, 1e8), 0)
@@ -122,7 +126,7 @@ function conditionsOf({ systems, rounds, seconds, warmup }: Options): string {
   const turns = rounds === 1 ? "One turn" : `Medians of ${rounds} turns`;
   return (
     `Destiny ${measuredCommit()}, Node ${process.version}${postgres} on ${availableParallelism()} cores (${cpus()[0]?.model}). ` +
-    `${turns} of ${seconds} s, after ${warmup} s of warm-up.`
+    `${turns} of ${seconds} s, after a warm-up of up to ${numberText(warmup)} calls.`
   );
 }
 
@@ -137,7 +141,7 @@ function stateOf(application: Application, { accounts, payments, warehouses, sca
 async function startSystems(state: State, options: Options, builds: Builds): Promise<Systems> {
   const systems = new Map<string, System>();
   for (const system of options.systems.filter((name) => name !== "postgres")) {
-    const plan = system === "dqpbft" ? ARRANGEMENTS.dqpbft : ARRANGEMENTS.default;
+    const plan = ARRANGEMENTS[system];
     for (const [name, checkout] of inEachBuild(system, builds))
       systems.set(name, await startDestiny({ ...plan, checkout }, state, options));
   }
@@ -192,9 +196,14 @@ async function turnsOf(
   callers: Callers,
   options: Options,
 ): Promise<Turn[]> {
-  const takers = [...systems].filter(([name]) => name !== "postgres" || callers !== "light");
+  const takers = [...systems].filter(
+    ([name]) => name !== "postgres" || !["light", "crowd"].includes(callers),
+  );
   const turns: Turn[] = [];
-  await takeTurns(takers, 1, (system) => system.warmUp(load, callers, options.warmup));
+  await takeTurns(takers, 1, async (system, name) => {
+    const millis = await millisOf(() => system.warmUp(load, callers, warmupOf(load, callers, options)));
+    note(`${load}, ${callers}, ${name}: warmed up in ${rounded(millis / 1_000)} s`);
+  });
   await takeTurns(takers, options.rounds, async (system, name, round) => {
     const busiestSeconds = system.watchBusiestThread?.();
     const { result, cpuMicros } = await withCost(
@@ -214,6 +223,14 @@ async function turnsOf(
     note(`${load}, ${callers}, round ${round}, ${name}: ${jsonOf(figures)}`);
   });
   return turns;
+}
+
+/** Slow calls run more code each, and callers that come later find most code compiled. */
+function warmupOf(load: LoadName, callers: Callers, options: Options): number {
+  const isFirst = CALLERS.find((each) => options.callers.includes(each)) === callers;
+  const divisor =
+    (load === "orders" ? 5 : 1) * (["alone", "light"].includes(callers) ? 20 : 1) * (isFirst ? 1 : 2);
+  return Math.ceil(options.warmup / divisor);
 }
 
 function save(file: string, made: readonly Comparison[]): void {

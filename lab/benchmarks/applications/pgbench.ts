@@ -11,16 +11,15 @@ export interface Script {
   readonly weight: number;
 }
 
-/** Divides the time among these numbers of connections, and returns the one with the highest rate. */
+/** Tries each of these numbers of connections for a second, and returns the one with the highest rate. */
 export async function fastestConnections(
   cluster: PostgresCluster,
   scripts: readonly Script[],
   candidates: readonly number[],
-  seconds: number,
 ): Promise<number> {
   const rates: number[] = [];
   for (const connections of candidates) {
-    const { perSecond } = await pgbench(cluster, scripts, connections, seconds / candidates.length);
+    const { perSecond } = await pgbench(cluster, scripts, connections, 1);
     rates.push(Math.round(perSecond));
   }
   note(`postgres: ${candidates.join(", ")} connections give ${rates.join(", ")} calls/s`);

@@ -37,11 +37,12 @@ export class PostgresSystem implements System {
     return rows;
   }
 
-  async warmUp(load: LoadName, callers: Callers, seconds: number): Promise<void> {
+  /** PostgreSQL is compiled ahead of time, so it needs no count of calls. */
+  async warmUp(load: LoadName, callers: Callers): Promise<void> {
     if (callers === "alone") await this.call(load, callers, 1);
     else if (!this.#pools.has(load)) {
       const scripts = scriptsOf(load, this.#state);
-      this.#pools.set(load, await fastestConnections(this.#cluster, scripts, this.#candidates, seconds));
+      this.#pools.set(load, await fastestConnections(this.#cluster, scripts, this.#candidates));
     }
   }
 

@@ -1,6 +1,7 @@
 // The option --against. Builds that run at the same time see the same machine, so its changing speed cancels in their ratio.
 import { spawnSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { cpSync, existsSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
 import { Option } from "commander";
@@ -17,6 +18,8 @@ export interface Cost {
   readonly micros: number | undefined;
 }
 
+export const OWN_CHECKOUT: string = join(import.meta.dirname, "../../..");
+
 const SEPARATOR = " of ";
 
 export function againstOption(): Option {
@@ -32,9 +35,18 @@ export async function findBuilds(names: readonly string[] = []): Promise<Builds>
     const folder = existsSync(name) ? resolve(name) : await buildOfCommit(name);
     if (!existsSync(join(folder, "packages/cli/dist/main.js")))
       throw new Error(`${folder} is no built checkout of Destiny: run npm ci and npm run build in one`);
+    if (hasAddon(folder) !== hasAddon(OWN_CHECKOUT))
+      throw new Error(
+        `only one of ${folder} and this checkout has native code: run npx destiny build-native in both`,
+      );
     builds.set(name, folder);
   }
   return builds;
+}
+
+/** Hashes and signatures cost several times as much without it. */
+function hasAddon(checkout: string): boolean {
+  return existsSync(join(checkout, "packages/crypto/native/build/Release/destiny_bls.node"));
 }
 
 function buildOfCommit(name: string): Promise<string> {
@@ -42,6 +54,17 @@ function buildOfCommit(name: string): Promise<string> {
   if (status !== 0) throw new Error(`${name} is neither a folder nor a commit`);
   note(`${name}: the first use of a commit builds it, which takes minutes`);
   return releasedBuild(`${stdout}`.trim());
+}
+
+/** Copies these folders of the benchmarks into a temporary project whose packages are those of the checkout. */
+export function projectOf(checkout: string, folders: readonly string[]): string {
+  const project = mkdtempSync(join(tmpdir(), "destiny-bench-project-"));
+  process.on("exit", () => rmSync(project, { recursive: true, force: true }));
+  for (const folder of folders)
+    cpSync(join(import.meta.dirname, "..", folder), join(project, folder), { recursive: true });
+  writeFileSync(join(project, "package.json"), JSON.stringify({ type: "module" }));
+  symlinkSync(join(checkout, "node_modules"), join(project, "node_modules"));
+  return project;
 }
 
 /** The name and the checkout of a system in this build, and in each other build. */
@@ -83,8 +106,8 @@ export function costRows(costs: readonly Cost[]): string[][] {
   });
 }
 
-export function printCosts(costs: readonly Cost[]): void {
-  const headings = ["Load", "Other build", "Its µs a call", "This build's", "This over other", "Rounds"];
+export function printCosts(costs: readonly Cost[], unit = "call"): void {
+  const headings = ["Load", "Other build", `Its µs a ${unit}`, "This build's", "This over other", "Rounds"];
   printLine(formatTable(headings, costRows(costs)));
 }
 

@@ -11,6 +11,7 @@ import type { HostPort } from "@destiny/node/genesis/genesis";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { urlOf } from "@destiny/operator/local/fetch-status";
 import { familyOf } from "./processes.ts";
+import { sumOf } from "./statistics.ts";
 
 /**
  * Which cluster to start. Unless `initOptions` lists its clients it admits anyone, because each client of a load
@@ -124,6 +125,24 @@ export class BenchCluster {
   async metrics(): Promise<string[]> {
     const texts = this.#ids.map(async (id) => (await fetch(`${this.#gatewayOf(id)}/metrics`)).text());
     return (await Promise.all(texts)).flatMap((text) => text.split("\n"));
+  }
+
+  /** Runs a command of `destiny` to its end, and returns the milliseconds of processor time that it has used. */
+  async cpuMillisOfCommand(line: string): Promise<number> {
+    const args = [
+      "-c",
+      '"$@" >/dev/null && times',
+      "sh",
+      process.execPath,
+      this.#program,
+      ...line.split(" "),
+    ];
+    const { stdout } = await promisify(execFile)("sh", args, { cwd: this.folder });
+    const times = Array.from(
+      stdout.matchAll(/(\d+)m([\d.]+)s/g),
+      ([, min, s]) => 60 * Number(min) + Number(s),
+    );
+    return 1_000 * sumOf(times);
   }
 
   /** Kills the last replica, which then no longer counts among the servers. */

@@ -108,6 +108,16 @@ export async function timeCalls(
   return times;
 }
 
+/** Each caller makes one call after the other, until all together have made so many. */
+export async function makeCalls(callers: readonly (() => Promise<unknown>)[], count: number): Promise<void> {
+  let left = count;
+  await Promise.all(
+    callers.map(async (call) => {
+      while (left-- > 0) await call();
+    }),
+  );
+}
+
 /** Random callers call at random times, whether or not earlier calls are answered. Returns the milliseconds of all calls. */
 export async function timeArrivals(
   callers: readonly (() => Promise<unknown>)[],

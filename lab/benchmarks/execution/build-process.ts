@@ -1,8 +1,8 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { cpSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { RUNTIME_OPTIONS } from "@destiny/node/process/launch";
+import { projectOf } from "../cluster/against.ts";
 import type { Order, Totals } from "./child-main.ts";
 
 /** The folders with the child's code and with the services. */
@@ -10,17 +10,13 @@ const COPIED = ["applications", "execution", "orders"];
 
 /** A process with the state machine of one built checkout. */
 export class BuildProcess {
-  readonly #folder = mkdtempSync(join(tmpdir(), "destiny-execution-"));
+  readonly #folder: string;
   readonly #child: ChildProcess;
   #answer = Promise.withResolvers<Totals>();
 
-  /** The process runs a copy of this benchmark, whose imports lead to the checkout's packages. */
   constructor(checkout: string, program: string, cacheBytes: number, nodeOptions: readonly string[]) {
-    const cwd = this.#folder;
-    for (const name of COPIED)
-      cpSync(join(import.meta.dirname, "..", name), join(cwd, name), { recursive: true });
-    symlinkSync(join(checkout, "node_modules"), join(cwd, "node_modules"));
-    writeFileSync(join(cwd, "package.json"), '{ "type": "module" }');
+    const cwd = projectOf(checkout, COPIED);
+    this.#folder = cwd;
     this.#child = fork(join(cwd, "execution/child-main.ts"), [join(cwd, program), `${cacheBytes}`], {
       cwd,
       execArgv: [...RUNTIME_OPTIONS, ...nodeOptions],

@@ -2,7 +2,7 @@
 // builds get the same calls in short turns, and their results must be equal.
 //
 // Run: npm run bench -- execution --help
-import { join, resolve } from "node:path";
+import { resolve } from "node:path";
 import { formatTable, note, printLine } from "@destiny/cli/output/print";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { withVersion } from "@destiny/core/service/interface/version-tag";
@@ -14,6 +14,7 @@ import {
   type Cost,
   findBuilds,
   inEachBuild,
+  OWN_CHECKOUT,
   printCosts,
 } from "../cluster/against.ts";
 import { startOver } from "../cluster/chance.ts";
@@ -27,7 +28,6 @@ import { type Call, LOADS, type Load, SIZES } from "./loads.ts";
 const CALLERS = { bundled: [2, 64], users: [128, 1], alone: [1, 1] } as const;
 const CALLS_PER_TURN = 1_280;
 const MEGABYTE = 1_048_576;
-const OWN_CHECKOUT = join(import.meta.dirname, "../../..");
 const HEADINGS = [
   "Load",
   "Build",
@@ -43,7 +43,7 @@ interface Options {
   readonly sizes: (keyof typeof SIZES)[];
   readonly callers: keyof typeof CALLERS;
   readonly calls?: number;
-  readonly warmUp?: number;
+  readonly warmup?: number;
   readonly rounds: number;
   readonly cache: number;
   readonly against?: string[];
@@ -136,7 +136,7 @@ async function measure(name: string, load: Load, builds: Builds, options: Option
     options,
   );
   await run.fill();
-  const history = [(await run.round(options.warmUp ?? 2 * load.calls)).totals];
+  const history = [(await run.round(options.warmup ?? 2 * load.calls)).totals];
   if (options.profile) await run.askOwn({ type: "startProfile" });
   let calls = 0;
   while (history.length <= options.rounds) {
@@ -184,7 +184,7 @@ await runToEnd(
     )
     .option("--calls <count>", "the calls of a round (default: about those between two checkpoints)", Number)
     .option(
-      "--warm-up <count>",
+      "--warmup <count>",
       "the calls before the first round (default: those of two usual rounds)",
       Number,
     )

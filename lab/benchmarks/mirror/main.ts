@@ -35,7 +35,7 @@ const sizes = sizesOf(warehouses, scale);
 const postgres = await PostgresCluster.start([]);
 const reports = new Reports(postgres.url);
 const cluster = await BenchCluster.start({
-  ...ARRANGEMENTS.default,
+  ...ARRANGEMENTS.destiny,
   program: ORDERS_PROGRAM,
   initOptions: ["--pin-program"],
 });

@@ -7,6 +7,7 @@ import {
   HTTP_CALLS,
   type HttpCall,
   KEYS,
+  makeCalls,
   signingClients,
   VALUE_BYTES,
   writeHttpKey,
@@ -19,10 +20,10 @@ import { answersWithin, type Figures, LEAD_IN_MILLIS, measure, type System } fro
 const CONNECTIONS = 4;
 
 /** Starts a cluster of Destiny, which takes every load. */
-export async function startDestiny(plan: ClusterPlan, warmupSeconds = 4): Promise<System> {
+export async function startDestiny(plan: ClusterPlan): Promise<System> {
   const cluster = await BenchCluster.start(plan);
   await writeHttpKey(cluster);
-  const etcdApi = new EtcdApiTurns(plan, warmupSeconds);
+  const etcdApi = new EtcdApiTurns(plan);
   return {
     takes: () => true,
     fill: (load) => fill(cluster, load),
@@ -40,10 +41,7 @@ export async function startDestiny(plan: ClusterPlan, warmupSeconds = 4): Promis
 async function fill(cluster: BenchCluster, { clients, bundle, keys }: Load): Promise<void> {
   if (keys === undefined) return;
   const { senders, close } = await signingClients(cluster, clients, bundle, keys);
-  const loops = senders.map(async (send) => {
-    for (let written = 0; written < keys; written += clients * bundle) await send();
-  });
-  await Promise.all(loops).finally(close);
+  await makeCalls(senders, Math.ceil(keys / bundle)).finally(close);
 }
 
 async function turn(

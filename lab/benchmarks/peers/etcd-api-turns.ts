@@ -9,15 +9,13 @@ import type { Figures } from "./turn.ts";
  */
 export class EtcdApiTurns {
   readonly #plan: ClusterPlan;
-  readonly #warmupSeconds: number;
   #cluster: BenchCluster | undefined;
 
-  constructor(plan: ClusterPlan, warmupSeconds: number) {
+  constructor(plan: ClusterPlan) {
     this.#plan = plan;
-    this.#warmupSeconds = warmupSeconds;
   }
 
-  /** The first turn starts the cluster and warms it up with puts, half of the time from one client. */
+  /** The first turn starts the cluster and writes the key that ranges read. */
   async turn(load: Load, seconds: number): Promise<Figures> {
     const isFirst = this.#cluster === undefined;
     this.#cluster ??= await BenchCluster.start(this.#plan);
@@ -28,8 +26,7 @@ export class EtcdApiTurns {
       return (page as { revision: number }).revision;
     };
     const target = { folder, url: etcdUrl, pids: [...serverPids, pid], revision };
-    for (const clients of isFirst ? [1, load.clients] : [])
-      await grpcTurn(target, { ...load, way: "grpc-put", clients }, this.#warmupSeconds / 2);
+    if (isFirst) await grpcTurn(target, { ...load, way: "grpc-put" }, 1);
     return grpcTurn(target, load, seconds);
   }
 

@@ -3,11 +3,11 @@ import { median, numberText, ratioText } from "../cluster/statistics.ts";
 import { LOADS, LONE, type Load } from "./loads.ts";
 import type { Figures } from "./turn.ts";
 
-/** The clusters of Destiny that take every load. */
+/** The clusters of Destiny that take every load, with the default protocol first. */
 export const ARRANGEMENTS = {
-  default: { protocol: "destiny", replicas: 3 },
-  external: { protocol: "destiny", replicas: 3, hasExternalSigners: true },
   dqpbft: { protocol: "dqpbft", replicas: 4 },
+  destiny: { protocol: "destiny", replicas: 3 },
+  external: { protocol: "destiny", replicas: 3, hasExternalSigners: true },
 } as const;
 
 /** One turn of one system under one load. */
@@ -26,7 +26,8 @@ export interface PeersRecord {
   readonly cores: number;
   readonly rounds: number;
   readonly seconds: number;
-  readonly warmup: number;
+  /** The length of the warm-up, with its unit. */
+  readonly warmup: string;
   /** The first turn of each new cluster, under one client and before the warm-up. */
   readonly firstTurns: Record<string, Figures>;
   readonly turns: Turn[];
@@ -42,9 +43,6 @@ type Figure = keyof Figures;
 interface Comparison {
   readonly load: Load;
   readonly figure: Figure;
-  /** The system by whose figure an arrangement's figure is divided. */
-  readonly over: string;
-  readonly overTitle: string;
 }
 
 const FIGURE_TITLES: Partial<Record<Figure, string>> = {
@@ -115,11 +113,11 @@ export function busiestText(micros: number): string {
   return micros > 0 ? `${numberText(micros)} µs, ${numberText(1_000_000 / micros)}/s` : "";
 }
 
-/** Each arrangement's medians over those of its yardsticks. */
+/** Each arrangement's medians over etcd's. */
 export function ratiosTable({ turns }: PeersRecord): Table {
   const arrangements = arrangementsIn(turns);
   const rows = comparisons().map((comparison) => [
-    `${comparison.load.title}: ${FIGURE_TITLES[comparison.figure]} over ${comparison.overTitle}`,
+    `${comparison.load.title}: ${FIGURE_TITLES[comparison.figure]} over etcd's`,
     ...arrangements.map((arrangement) => compared(turns, comparison, arrangement)),
   ]);
   const slots = LOADS.filter(({ way }) => way === "local-get").map((load) => [
@@ -134,21 +132,12 @@ export function ratiosTable({ turns }: PeersRecord): Table {
 
 function comparisons(): Comparison[] {
   const mainFigure = (load: Load): Figure => (load.clients === 1 ? "p50" : "throughput");
-  const against = (load: Load, system: string, overTitle: string): Comparison => ({
-    load,
-    figure: mainFigure(load),
-    overTitle,
-    over: system,
-  });
-  return [
-    ...LOADS.filter(({ bundle }) => bundle === 1).map((load) => against(load, "etcd", "etcd's")),
-    ...LOADS.filter(({ name }) => name === "64x1").map((load) => against(load, "default", "the default's")),
-  ];
+  return LOADS.filter(({ bundle }) => bundle === 1).map((load) => ({ load, figure: mainFigure(load) }));
 }
 
-function compared(turns: readonly Turn[], { load, figure, over }: Comparison, arrangement: string): string {
+function compared(turns: readonly Turn[], { load, figure }: Comparison, arrangement: string): string {
   const of = (system: string): number[] => turnsOf(turns, load, system).flatMap((turn) => turn[figure] ?? []);
-  return ratioText(of(arrangement), of(over));
+  return ratioText(of(arrangement), of("etcd"));
 }
 
 function systemsIn(turns: readonly Turn[]): string[] {

@@ -16,7 +16,7 @@ export function readmeTable({ turns }: PeersRecord): Table {
       if (own.length === 0) return "not measured";
       return numberText(median(own.map((turn) => turn[figure]))) + (figure === "p50" ? " ms" : "/s");
     };
-    return [title, ...["dqpbft", "default", "etcd"].map(cellOf)];
+    return [title, ...["dqpbft", "destiny", "etcd"].map(cellOf)];
   });
   return [["Load", "`dqpbft`, 4 replicas", "`destiny`, 3 replicas", "etcd, 3 members"], rows];
 }

@@ -82,6 +82,7 @@ function machinePart(record: readonly Comparison[]): string[] {
     alone: "one user, without pauses",
     light: "separate users, light load",
     users: "separate users, full load",
+    crowd: "thousands of separate users, full load",
     bundled: "bundled, full load",
   };
   const payments = record
@@ -113,7 +114,7 @@ function peersPart(record: PeersRecord): string[] {
   if (failures.length > 0) throw new Error(`the recorded run has failed turns:\n${failures.join("\n")}`);
   return [
     `Destiny ${version}, Node ${node} and etcd ${etcd} on ${cores} cores (${processor}). ` +
-      `Commands per second and median latency are medians of ${rounds} turns of ${seconds} s, after ${warmup} s of warm-up.`,
+      `Commands per second and median latency are medians of ${rounds} turns of ${seconds} s, after a warm-up of ${warmup}.`,
     ...[speedTable(record), ratiosTable(record), busiestTable(record)]
       .filter(([, rows]) => rows.length > 0)
       .map(markdownOf),

@@ -20,7 +20,7 @@ Needs etcd and kube-apiserver on the PATH. Each system's first turn warms it up,
               older one Kubernetes may not list from its cache, as it does with Destiny.
   watches     each watch has its own key; the delay runs from the start of a put to its event at the same endpoint
   reads       64 callers on one connection of node:http2 read a key each, linearizably
-  range       one call reads values of 100 kB from a new default cluster, once; the memory is the gateway's peak resident size`;
+  range       one call reads values of 100 kB from a new cluster of dqpbft, once; the memory is the gateway's peak resident size`;
 
 const LOADS = ["kubernetes", "watches", "reads", "range"];
 
@@ -44,7 +44,7 @@ const command = new Command("npm run bench -- workloads")
   .option("--megabytes <n>", "size of the range", whole(1, 2_000), 500)
   .option("--rate <n>", "puts a second beside the watches", whole(1, 10_000), 200)
   .addOption(namesOption("loads", LOADS))
-  .addOption(namesOption("systems", [...Object.keys(ARRANGEMENTS), "etcd"], ["default", "dqpbft", "etcd"]))
+  .addOption(namesOption("systems", [...Object.keys(ARRANGEMENTS), "etcd"], ["dqpbft", "destiny", "etcd"]))
   .addOption(againstOption())
   .option("--out <file>", "write the record as JSON, after every turn")
   .addHelpText("after", ABOUT)
@@ -68,8 +68,8 @@ class WorkloadRun {
     const { loads, megabytes } = this.#options;
     if (loads.some((load) => load !== "range")) await this.#compare();
     if (loads.includes("range")) {
-      const cluster = await BenchCluster.start(ARRANGEMENTS.default);
-      this.#keep("default", 1, await rangeTurn(cluster, megabytes));
+      const cluster = await BenchCluster.start(ARRANGEMENTS.dqpbft);
+      this.#keep("dqpbft", 1, await rangeTurn(cluster, megabytes));
       cluster.stop();
     }
     const costs = this.#record.turns.flatMap(({ system, eventCpu, readCpu }) => [
