@@ -4,7 +4,8 @@ import { Writer } from "@destiny/core/wire/writer";
 import { digestOf, sha256 } from "@destiny/crypto/hash/sha256";
 import { encodeSlotList, readSlotList } from "@destiny/node/host/backfill/slot-list";
 import { ByteQueue } from "@destiny/node/host/export/byte-queue";
-import { decodeHeader, ExportError, encodeHeader, MAGIC } from "@destiny/node/host/export/format";
+import { FIRST_LINE_BYTES } from "@destiny/node/host/export/first-line";
+import { decodeHeader, ExportError, encodeHeader } from "@destiny/node/host/export/format";
 import * as questions from "@destiny/node/host/history/questions";
 import { decodeRecord, encodeRecord, type HistoryRecord } from "@destiny/node/host/history/records";
 import { FRAME_HEAD_BYTES } from "@destiny/node/store/audit/frame";
@@ -37,7 +38,7 @@ const records: HistoryRecord[] = [
 export const PARSERS: Parsers = {
   "header of an export": canonical(
     (body) => decodeHeader(withDigest(body)),
-    (header) => encodeHeader(header).subarray(MAGIC.length + LENGTH_BYTES, -DIGEST.length),
+    (header) => encodeHeader(header, true).subarray(FIRST_LINE_BYTES + LENGTH_BYTES, -DIGEST.length),
     [{ identity: bytes(9), handovers: [bytes(4)], slot: 64, state: DIGEST, anchor: null, word }],
   ),
   "versions of an export": {

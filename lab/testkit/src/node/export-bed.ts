@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes, type NodeStore } from "@destiny/core/state-tree/node-store";
@@ -39,9 +40,10 @@ export function treeOf(
   values: number,
   nodes: NodeStore = new MemoryNodes(),
   members: Uint8Array = encodeRoster(GENESIS_ROSTER),
+  featureLevel: number = NEWEST_FEATURE_LEVEL,
 ): SealedTree {
   const hot = new HotNodes(digestOf, nodes);
-  const tree = new StateTree(hot);
+  const tree = new StateTree(hot, rulesOf({ featureLevel }));
   tree.put(Uint8Array.of(Part.Members, 0, 0, 0, 0, 0, 0), members);
   for (let i = 0; i < values; i += 1)
     tree.put(Uint8Array.of(Part.Map, i >> 8, i), new Uint8Array(1_000).fill(i));

@@ -17,6 +17,11 @@ export function rootFor([tag]: Uint8Array): Branch {
   return tag === Leaf.SortedBranch ? new SortedBranch(null) : new TrieBranch(0, null, null);
 }
 
+/** Whether the encoded root of a state is a sorted tree's, or has one below it. Throws {@link DecodeError}. */
+export function hasSortedTree(root: Uint8Array): boolean {
+  return root[0] === Leaf.SortedBranch || rootFor(root).decode(root)[0]?.node instanceof SortedBranch;
+}
+
 /** Whether these are the bytes of a branch, and not of a page. */
 export function isBranchRecord([tag]: Uint8Array): boolean {
   return tag === Leaf.SortedBranch || tag === Leaf.TreeBranch || tag === Leaf.OrderedBranch;

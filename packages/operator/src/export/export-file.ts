@@ -5,19 +5,14 @@ import { basename, dirname, join, resolve } from "node:path";
 import type { ObjectName } from "@destiny/client/attachments/object";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
-import { ExportError, FORMAT_NAME } from "@destiny/node/host/export/format";
+import { FORMAT_NAME, firstLineOf } from "@destiny/node/host/export/first-line";
+import { ExportError } from "@destiny/node/host/export/format";
 import { writeAllAt } from "@destiny/system/files/background-writing";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { syncFile } from "@destiny/system/files/writing";
 import { type ExportFacts, type ReadOptions, readExport } from "./export-reader.ts";
 import { type AttachmentSupply, sectionBytesOf, writeAttachments } from "./exported-attachments.ts";
-import {
-  collectVersions,
-  encodeVersions,
-  MAGIC_WITH_ATTACHMENTS,
-  MAGIC_WITH_VERSIONS,
-  type VersionSupply,
-} from "./exported-versions.ts";
+import { collectVersions, encodeVersions, type VersionSupply } from "./exported-versions.ts";
 
 const READ_CHUNK_BYTES = 1_048_576;
 /** Bytes that are collected for one write. */
@@ -149,7 +144,7 @@ export async function saveExport(
     };
     const state = await readExport(writtenThrough(chunks, file, path), { ...options, onAttachmentsDue });
     // Version files count only if they come from `options.versions`, which trusts no single replica.
-    if (state.hasVersions) throw new ExportError("it has version files, which no replica sends");
+    if (state.format.ending !== "tree") throw new ExportError("it has version files, which no replica sends");
     const { facts, lost } = await appendAfterState(state, names, options, { file, path });
     const target = lost === 0 ? path : incompleteNameOf(path, options);
     await withWriteAdvice(
@@ -196,11 +191,9 @@ async function appendAfterState(
   const { attachments, lost = 0 } =
     names.length === 0 ? {} : await writeAttachments(names, options.attachments, end);
   await end.append(encodeVersions(texts));
-  await withWriteAdvice(
-    path,
-    writeAllAt(file, attachments ? MAGIC_WITH_ATTACHMENTS : MAGIC_WITH_VERSIONS, 0),
-  );
-  return { facts: { ...state, hasVersions: true, attachments, bytes: end.length }, lost };
+  const format = { ...state.format, ending: attachments ? "attachments" : "versions" } as const;
+  await withWriteAdvice(path, writeAllAt(file, firstLineOf(format), 0));
+  return { facts: { ...state, format, attachments, bytes: end.length }, lost };
 }
 
 /**

@@ -57,27 +57,51 @@ async function upgrade(seeds = [bed.administrator], signers = bed, slot = 70): P
   return { ...ended, aggregate: await signers.certify(handoverClaim(ended, digestOf)) };
 }
 
-test("a tree that is read in chunks of any size can be exported again, byte for byte", async () => {
-  const tree = treeOf(300);
-  const own = await bed.header(tree);
-  const bytes = bytesOf(own, tree);
-  for (const chunkBytes of [61, 4_096, bytes.length]) {
-    const nodes = new MemoryNodes();
-    let root = 0;
-    const sink = (record: Uint8Array): number => {
-      root += 1;
-      nodes.write(root, record);
-      return root;
-    };
-    const facts = await read(bytes, { cluster, sink }, chunkBytes);
-    expect(facts).toMatchObject({ cluster: identity, slot: 64, survivor: null, bytes: bytes.length });
-    expect(bytesOf(own, { nodes, root }).equals(bytes)).toBe(true);
-  }
+test.for([9, 10])(
+  "a tree of level %i that is read in chunks of any size is exported again, byte for byte",
+  async (level) => {
+    const tree = treeOf(300, undefined, undefined, level);
+    const own = await bed.header(tree);
+    const bytes = bytesOf(own, tree);
+    for (const chunkBytes of [61, 4_096, bytes.length]) {
+      const nodes = new MemoryNodes();
+      let root = 0;
+      const sink = (record: Uint8Array): number => {
+        root += 1;
+        nodes.write(root, record);
+        return root;
+      };
+      const facts = await read(bytes, { cluster, sink }, chunkBytes);
+      expect(facts).toMatchObject({ cluster: identity, slot: 64, survivor: null, bytes: bytes.length });
+      expect(bytesOf(own, { nodes, root }).equals(bytes)).toBe(true);
+    }
+  },
+);
+
+test.for([
+  [9, "1", "4"],
+  [10, "4", "1"],
+] as const)(
+  "the export of a tree of level %i has format %s, and is refused as format %s",
+  async ([level, own, other]) => {
+    const tree = treeOf(0, undefined, undefined, level);
+    const bytes = bytesOf(await bed.header(tree), tree);
+    expect(bytes.toString("latin1", 0, 17)).toBe(`DESTINY EXPORT ${own}\n`);
+    await expect(read(bytes.fill(other, 15, 16))).rejects.toThrow("its first line does not fit the tree");
+    await expect(read(bytes.fill("7", 15, 16))).rejects.toThrow("needs a newer Destiny");
+  },
+);
+
+test("a certified state with a malformed node is refused with the cause", async () => {
+  const root = Uint8Array.of(0xff);
+  const own = await bed.header({ ...small, state: digestOf(root) });
+  const bytes = Buffer.concat([encodeHeader(own, true), new Writer().bytes(root).finish()]);
+  await expect(read(bytes)).rejects.toThrow(/none that this version can read: at byte \d+, it has no branch/);
 });
 
 test("a file is refused if any byte is changed, and if it is cut anywhere or goes on", async () => {
   const bytes = bytesOf(header, small);
-  const inTree = encodeHeader(header).length;
+  const inTree = encodeHeader(header, true).length;
   for (let at = 0; at < bytes.length; at += at < 64 || at >= inTree ? 1 : 17) {
     const changed = Buffer.from(bytes);
     changed[at] = (bytes[at] as number) ^ 1;

@@ -6,17 +6,21 @@ import { Membership } from "@destiny/core/replica/state/members/membership";
 import { findPart } from "@destiny/core/replica/state/tree/tree-parts";
 import type { Organisation } from "@destiny/core/replica/state/users/organisations";
 import { PAGE_BYTES_LIMIT } from "@destiny/core/state-tree/node";
-import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
+import { DecodeError, Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { decodeDescription } from "@destiny/node/genesis/description";
 import { ByteQueue } from "@destiny/node/host/export/byte-queue";
 import {
+  type ExportFormat,
+  FIRST_LINE_BYTES,
+  FORMAT_NAME,
+  formatOf,
+} from "@destiny/node/host/export/first-line";
+import {
   decodeHeader,
   ExportError,
   type ExportHeader,
-  FORMAT_NAME,
   HEADER_BYTES_MAX,
-  MAGIC,
 } from "@destiny/node/host/export/format";
 import { KEPT_BYTES_MAX } from "@destiny/runtime/upgrades/approval/kept-versions";
 import {
@@ -25,15 +29,9 @@ import {
   readAttachments,
   sectionBytesOf,
 } from "./exported-attachments.ts";
-import {
-  checkVersions,
-  decodeVersions,
-  hasUploads,
-  MAGIC_WITH_ATTACHMENTS,
-  MAGIC_WITH_VERSIONS,
-} from "./exported-versions.ts";
+import { checkVersions, decodeVersions, hasUploads } from "./exported-versions.ts";
 import { checkHeader, type ExportHead } from "./header-check.ts";
-import { type NodeSink, TreeCheck } from "./tree-check.ts";
+import { type NodeSink, TreeCheck, WrongDigestError } from "./tree-check.ts";
 
 /** Reports progress: `done` bytes of the state, and then of the attachments, are verified, out of `total`. */
 export type OnProgress = (done: number, total: number) => void;
@@ -62,7 +60,7 @@ export interface ReadOptions {
 export interface ExportFacts extends ExportHead {
   /** The bytes that were read. */
   readonly bytes: number;
-  readonly hasVersions: boolean;
+  readonly format: ExportFormat;
   /** Undefined if the state lists none, and in a preview. */
   readonly attachments?: ExportedAttachments | undefined;
 }
@@ -78,20 +76,21 @@ export async function readExport(
   const queue = new ByteQueue(chunks);
   try {
     const format = await readFirstLine(queue);
-    const hasVersions = format > 1;
     const head = await checkHeader(await readHeader(queue), options.cluster);
     options.onHead?.(head);
     const tree = new TreeCheck(head.state, options.sink);
     await readTree(queue, tree, options);
+    if (tree.hasSortedTree !== format.hasSortedTree)
+      throw new ExportError("it has been changed: its first line does not fit the tree of its state");
     const final = withFinalDescription(head, tree);
-    if (options.isPreview === true) return { ...final, hasVersions, bytes: queue.position };
+    if (options.isPreview === true) return { ...final, format, bytes: queue.position };
     options.onIssuers?.(tree.issuers);
     const names = hasUploads(final) ? tree.attachments : tree.attachments.filter(({ isTaken }) => isTaken);
     const attachments = await readListed(queue, names, format, options);
-    if (hasVersions) await readVersions(queue, final);
+    if (format.ending !== "tree") await readVersions(queue, final);
     if (await queue.fill(1))
       throw new ExportError(`it has been changed: it goes on after its end at byte ${queue.position}`);
-    return { ...final, hasVersions, attachments, bytes: queue.position };
+    return { ...final, format, attachments, bytes: queue.position };
   } finally {
     await queue.close();
   }
@@ -100,12 +99,12 @@ export async function readExport(
 async function readListed(
   queue: ByteQueue,
   names: readonly ObjectName[],
-  format: number,
+  { ending }: ExportFormat,
   { onAttachmentsDue, attachmentSink, onProgress }: ReadOptions,
 ): Promise<ExportedAttachments | undefined> {
   if (onAttachmentsDue !== undefined) return void onAttachmentsDue(names);
-  if (names.length === 0 && format < 3) return undefined;
-  if (names.length === 0 || format < 3)
+  if (names.length === 0 && ending !== "attachments") return undefined;
+  if (names.length === 0 || ending !== "attachments")
     throw new ExportError("it has been changed: its first line does not fit the attachments of its state");
   const start = queue.position;
   const total = sectionBytesOf(names);
@@ -117,21 +116,16 @@ async function readListed(
   return await readAttachments(names, take, attachmentSink);
 }
 
-/** Returns the format's number. */
-async function readFirstLine(queue: ByteQueue): Promise<number> {
-  await queue.fill(MAGIC.length);
-  const line = Buffer.from(queue.take(Math.min(queue.length, MAGIC.length)));
-  if (line.equals(MAGIC_WITH_VERSIONS)) return 2;
-  if (line.equals(MAGIC_WITH_ATTACHMENTS)) return 3;
-  if (!line.equals(MAGIC.subarray(0, line.length))) {
-    const isLater = line.toString("latin1").startsWith(FORMAT_NAME);
-    throw new ExportError(
-      isLater
-        ? "it has a format that this version does not read: it has been changed, or needs a newer Destiny"
-        : "it is no export of a cluster, or its first line has been changed",
-    );
-  }
-  return 1;
+async function readFirstLine(queue: ByteQueue): Promise<ExportFormat> {
+  await queue.fill(FIRST_LINE_BYTES);
+  const line = Buffer.from(queue.take(Math.min(queue.length, FIRST_LINE_BYTES)));
+  const format = formatOf(line);
+  if (format !== undefined) return format;
+  throw new ExportError(
+    line.toString("latin1").startsWith(FORMAT_NAME)
+      ? "it has a format that this version does not read: it has been changed, or needs a newer Destiny"
+      : "it is no export of a cluster, or its first line has been changed",
+  );
 }
 
 async function readVersions(queue: ByteQueue, { epochs }: ExportHead): Promise<void> {
@@ -162,9 +156,21 @@ async function readTree(queue: ByteQueue, tree: TreeCheck, options: ReadOptions)
       report();
       await requireBytes(queue, length);
     }
-    if (unlessMalformed(() => tree.add(queue.take(length))) === null) throw changedBytesError(start);
+    addNode(tree, queue.take(length), start);
   }
   report();
+}
+
+function addNode(tree: TreeCheck, bytes: Uint8Array, position: number): void {
+  try {
+    tree.add(bytes);
+  } catch (error) {
+    if (error instanceof WrongDigestError) throw changedBytesError(position);
+    if (!(error instanceof DecodeError)) throw error;
+    throw new ExportError(
+      `its state is none that this version can read: at byte ${position}, it has ${error.message}`,
+    );
+  }
 }
 
 async function requireBytes(queue: ByteQueue, length: number): Promise<void> {

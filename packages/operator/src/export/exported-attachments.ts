@@ -1,4 +1,4 @@
-// Format 3 of an export is format 2 with attachments between the tree and the version files. For each attachment
+// An export may have attachments between the tree and the version files. For each attachment
 // that the state keeps, in the tree's order, it has the byte PRESENT and the object, or the byte ABSENT. The state
 // has their ids and sizes, so its certificate covers their bytes. From feature level 9, the list leaves out the
 // uploads that no command has taken.

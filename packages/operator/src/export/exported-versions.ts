@@ -1,5 +1,5 @@
-// Format 2 of an export is format 1 with a last frame, which has version files and their digest. The frame's length
-// is repeated at the end of the file, so that the versions can be read without the state.
+// An export may end with a frame that has version files and their digest. The frame's length is repeated at the end
+// of the file, so that the versions can be read without the state.
 import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { DIGEST_BYTES } from "@destiny/core/kernel/ids";
 import { errorText } from "@destiny/core/kernel/thrown";
@@ -7,7 +7,8 @@ import { Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type Genesis, parametersOf } from "@destiny/node/genesis/genesis";
-import { ExportError, FORMAT_NAME } from "@destiny/node/host/export/format";
+import { FIRST_LINE_BYTES, formatOf } from "@destiny/node/host/export/first-line";
+import { ExportError } from "@destiny/node/host/export/format";
 import { describeService } from "@destiny/runtime/program/program";
 import {
   checkCarried,
@@ -18,10 +19,6 @@ import {
 } from "@destiny/runtime/upgrades/approval/kept-versions";
 import type { ExportHead } from "./header-check.ts";
 
-/** The first line of an export that has version files. */
-export const MAGIC_WITH_VERSIONS: Uint8Array = Buffer.from(`${FORMAT_NAME}2\n`);
-/** The first line of an export that has attachments before its version files. */
-export const MAGIC_WITH_ATTACHMENTS: Uint8Array = Buffer.from(`${FORMAT_NAME}3\n`);
 const NAME_BYTES_MAX = 64;
 const FILES_MAX = 65_536;
 /** The last feature level whose exports have the uploads that no command has taken. */
@@ -111,8 +108,8 @@ export function readExportedVersions(path: string): VersionTexts {
     return bytes;
   };
   try {
-    const line = read(0, MAGIC_WITH_VERSIONS.length);
-    if (!line.equals(MAGIC_WITH_VERSIONS) && !line.equals(MAGIC_WITH_ATTACHMENTS)) return new Map();
+    const format = formatOf(read(0, FIRST_LINE_BYTES));
+    if (format === undefined || format.ending === "tree") return new Map();
     const { size } = fstatSync(file);
     const length = 4 + Math.min(new Reader(read(size - 4, 4)).u32(), KEPT_BYTES_MAX, size - 4);
     return decodeVersions(read(size - length, length));

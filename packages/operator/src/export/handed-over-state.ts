@@ -1,11 +1,12 @@
 import { writeFileSync, writeSync } from "node:fs";
 import { Reader } from "@destiny/core/wire/reader";
+import { firstLineOf } from "@destiny/node/host/export/first-line";
 import type { ExportHeader } from "@destiny/node/host/export/format";
 import { exportChunks, type StoredTree } from "@destiny/node/host/export/tree-frames";
 import { replaceFileBy } from "@destiny/system/files/replace-file";
 import { writeErrorOf } from "./export-file.ts";
 import { absentMarksOf } from "./exported-attachments.ts";
-import { encodeVersions, MAGIC_WITH_ATTACHMENTS } from "./exported-versions.ts";
+import { encodeVersions } from "./exported-versions.ts";
 import { TreeCheck } from "./tree-check.ts";
 
 /** A header whose last handover vouches for the state. */
@@ -27,7 +28,8 @@ export function saveHandedOverState(path: string, header: HandedOver, tree: Stor
     const taken = check.attachments.filter(({ isTaken }) => isTaken);
     if (taken.length === 0) return;
     writeFileSync(file, Buffer.concat([absentMarksOf(taken), encodeVersions(new Map())]));
-    writeSync(file, MAGIC_WITH_ATTACHMENTS, 0, MAGIC_WITH_ATTACHMENTS.length, 0);
+    const line = firstLineOf({ hasSortedTree: check.hasSortedTree, ending: "attachments" });
+    writeSync(file, line, 0, line.length, 0);
   };
   try {
     replaceFileBy(path, write, 0o600);

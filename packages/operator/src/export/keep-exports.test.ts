@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FORMAT_NAME } from "@destiny/node/host/export/format";
+import { FORMAT_NAME } from "@destiny/node/host/export/first-line";
 import { bytesOf, ExportBed, treeOf } from "@destiny/testkit/node/export-bed";
 import { expect, onTestFinished, test } from "vitest";
 import { NoRoomError } from "./export-file.ts";

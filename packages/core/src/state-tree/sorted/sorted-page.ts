@@ -1,4 +1,3 @@
-import { compareBytes } from "../../kernel/bytes.ts";
 import { Leaf } from "../../wire/merkle.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import type { Entry } from "../entries.ts";
@@ -165,15 +164,24 @@ export class SortedPage extends Page {
     const { count } = this;
     if (EMPTY_BYTES + ENTRY_BYTES * count > length || this.startOf(0) !== offset + 1)
       throw new DecodeError("a page with bytes that belong to no entry");
-    for (let slot = 0; slot < count; slot += 1) this.#checkEntry(slot);
+    this.#checkEntries();
   }
 
-  #checkEntry(slot: number): void {
-    const end = this.startOf(slot + 1);
-    if (end > this.startOf(this.count) || this.valueStartOf(slot) > end) throw new DecodeError("a page that ends within an entry");
-    const key = this.keyAt(slot).view();
-    if (key.length > KEY_BYTES_MAX) throw new DecodeError("a key that is too long");
-    if (slot > 0 && compareBytes(this.keyAt(slot - 1).view(), key) >= 0) throw new DecodeError("keys out of order");
+  /** Makes no views, because it runs for every entry of an export. */
+  #checkEntries(): void {
+    const bytes = this.bytes as Uint8Array;
+    const { count } = this;
+    const table = this.startOf(count);
+    const last = new Span();
+    for (let slot = 0, start = this.offset + 1; slot < count; slot += 1) {
+      const end = slot + 1 === count ? table : this.offset + readU16(bytes, table + 2 * slot + 2);
+      const keyEnd = start + 2 + readU16(bytes, start);
+      if (end > table || keyEnd > end) throw new DecodeError("a page that ends within an entry");
+      if (keyEnd - start - 2 > KEY_BYTES_MAX) throw new DecodeError("a key that is too long");
+      if (slot > 0 && !last.isBelow(bytes, start + 2, keyEnd)) throw new DecodeError("keys out of order");
+      last.set(bytes, start + 2, keyEnd);
+      start = end;
+    }
   }
 
   /**

@@ -42,4 +42,13 @@ export class Span {
     while (count < most && bytes[start + count] === other[from + count]) count += 1;
     return count;
   }
+
+  /** Whether these bytes sort before those of another array between two offsets. */
+  isBelow(other: Uint8Array, from: number, to: number): boolean {
+    const shared = this.sharedWith(other, from, to);
+    if (shared === to - from) return false;
+    return (
+      shared === this.length || (this.bytes[this.start + shared] as number) < (other[from + shared] as number)
+    );
+  }
 }

@@ -5,15 +5,12 @@ import { DecodeError, Reader, toDigest } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
+import { FIRST_LINE_BYTES, firstLineOf } from "./first-line.ts";
 
-// An export is the line MAGIC, and then frames: a length of 32 bits and that many bytes. The first frame is
+// An export is a first line, and then frames: a length of 32 bits and that many bytes. The first frame is
 // the header with its digest. The others are the nodes of the state's tree, each branch before its children,
 // so that a reader knows a node's digest before the node.
 
-/** The beginning of an export in every version of the format. */
-export const FORMAT_NAME = "DESTINY EXPORT ";
-/** The first line of an export in this version of the format. */
-export const MAGIC: Uint8Array = Buffer.from(`${FORMAT_NAME}1\n`);
 /** The size of the genesis and all handovers together: 256 MiB. */
 export const HEADER_BYTES_MAX = 268_435_456;
 /**
@@ -70,10 +67,10 @@ const HEADER_CODEC = record<ExportHeader>({
 });
 
 /** The bytes of an export before its tree. */
-export function encodeHeader(header: ExportHeader): Uint8Array {
+export function encodeHeader(header: ExportHeader, hasSortedTree: boolean): Uint8Array {
   const body = encoded(HEADER_CODEC, header);
-  const out = new Writer(MAGIC.length + 4 + body.length + DIGEST_BYTES).raw(MAGIC);
-  return out
+  return new Writer(FIRST_LINE_BYTES + 4 + body.length + DIGEST_BYTES)
+    .raw(firstLineOf({ hasSortedTree, ending: "tree" }))
     .u32(body.length + DIGEST_BYTES)
     .raw(body)
     .digest(digestOf(body))

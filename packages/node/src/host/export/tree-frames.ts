@@ -1,7 +1,7 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
 import { Branch, type Node } from "@destiny/core/state-tree/node";
-import { childrenInRecord, encodedIn, rootFor } from "@destiny/core/state-tree/node-formats";
+import { childrenInRecord, encodedIn, hasSortedTree, rootFor } from "@destiny/core/state-tree/node-formats";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -27,8 +27,9 @@ export function digestOfTree({ nodes, root }: StoredTree): Digest {
  * node is missing or damaged.
  */
 export function* exportChunks(header: ExportHeader, tree: StoredTree): Generator<Uint8Array> {
-  yield encodeHeader(header);
-  const root = rootFor(readNode(tree.nodes, tree.root));
+  const encoded = encodedIn(readNode(tree.nodes, tree.root));
+  const root = rootFor(encoded);
+  yield encodeHeader(header, hasSortedTree(encoded));
   root.id = tree.root;
   const waiting: Node[] = [root];
   while (waiting.length > 0) {
