@@ -21,6 +21,8 @@ import { SimulatedClient } from "./simulated-client.ts";
 export interface SimulationOptions<S extends Service> {
   /** The free bytes that every replica finds on its disk. */
   readonly diskRoom?: () => number;
+  /** Whether a replica that starts now has a clock. Without clocks no round ends, and no background step runs. */
+  readonly hasClock?: () => boolean;
   readonly protocol: Protocol;
   readonly n: number;
   readonly seed: number;
@@ -66,7 +68,7 @@ export class Simulation<S extends Service> extends ReplicaCluster<S> {
       history: history?.(self),
       epoch: epoch?.(this.world),
       hostKeys: identities?.genesis.map(({ hostKey }) => hostKey),
-      clock: () => this.world.clockOf(self),
+      clock: this.#options.hasClock?.() === false ? undefined : () => this.world.clockOf(self),
       monotonicClock: () => this.world.monotonicClockOf(self),
       diskRoom,
       unboundedCheckpoints: this.#options.unboundedCheckpoints,

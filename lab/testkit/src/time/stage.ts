@@ -82,6 +82,8 @@ export class Stage {
   readonly failures: string[] = [];
   readonly options: ExecutionStateOptions;
   readonly state: ExecutionState;
+  /** Has the nodes of all checkpoints, with consecutive ids from 1 on. */
+  readonly store: MemoryNodes;
   readonly #nodes: HotNodes;
   readonly #form: TreeForm;
   #seq = 0;
@@ -106,7 +108,8 @@ export class Stage {
       ...options.overrides,
     };
     this.state = createExecutionState(this.options);
-    this.#nodes = after === undefined ? new HotNodes(digestOf, storeOf(saved?.nodes)) : after.#nodes;
+    this.store = after?.store ?? storeOf(saved?.nodes);
+    this.#nodes = after === undefined ? new HotNodes(digestOf, this.store) : after.#nodes;
     this.#form = new TreeForm(this.#nodes, this.state);
     if (after !== undefined) {
       this.#seq = after.#seq;

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import { readClientKey } from "@destiny/node/configuration/key-files";
 import { readName } from "@destiny/node/genesis/client-names";
 import { memberOf } from "@destiny/node/genesis/epoch";
@@ -133,6 +134,10 @@ export async function finish(run: ChangeRun, proposal: Proposal): Promise<void> 
   );
   if (gone.length > 0) output.line(`the old ${nameReplicas(gone.map(memberOf))} may be switched off`);
   output.line(`epoch ${epochs.length - 1} is in force; ${survey.clientFile} is updated`);
+  if (rulesOf(proposal.next.parameters).oneTree && !rulesOf(survey.current.parameters).oneTree)
+    output.line(
+      "the data now moves into the form of the new level, while the cluster serves: see destiny status",
+    );
   output.end("done", epochs.length - 1);
 }
 

@@ -1,8 +1,10 @@
 import { NEWEST_FEATURE_LEVEL, type Rules, rulesOf } from "../kernel/rules.ts";
 import type { Entries, Entry, OrderedEntries, OrderedRange, TreeView, WriteWatcher } from "./entries.ts";
 import type { HotNodes } from "./hot-nodes.ts";
+import { MovingTree } from "./level-9/moving-tree.ts";
 import { Trie } from "./level-9/trie.ts";
 import type { TrieBranch } from "./level-9/trie-node.ts";
+import type { Move } from "./move.ts";
 import { type Branch, type Node, Page } from "./node.ts";
 import { SortedBranch } from "./sorted/sorted-branch.ts";
 import { SortedTree } from "./sorted/sorted-tree.ts";
@@ -32,11 +34,13 @@ export class StateTree implements Entries {
   readonly ordered: OrderedPart = new OrderedPart(() => this.#content);
   readonly #nodes: HotNodes;
   readonly #changes: TreeChanges;
+  readonly #rules: Rules;
   #content: TreeContent;
   #generation = 0;
 
   constructor(nodes: HotNodes, rules: Rules = rulesOf({ featureLevel: NEWEST_FEATURE_LEVEL })) {
     this.#nodes = nodes;
+    this.#rules = rules;
     this.#changes = new TreeChanges(nodes);
     this.#content = rules.oneTree ? new SortedTree(nodes, this.#changes) : new Trie(nodes, this.#changes);
   }
@@ -49,6 +53,11 @@ export class StateTree implements Entries {
   /** Direct access to all entries, if they are in one sorted tree. Writes through it are not watched. */
   get sortedEntries(): SortedEntries | undefined {
     return this.#content.sorted;
+  }
+
+  /** Present from the adoption of an earlier level's root until its entries have moved. */
+  get move(): Move | undefined {
+    return this.#content instanceof MovingTree ? this.#content : undefined;
   }
 
   /** As {@link TreeContent.bytesOf}. */
@@ -110,9 +119,12 @@ export class StateTree implements Entries {
   }
 
   #contentOf(root: Branch): TreeContent {
-    return root instanceof SortedBranch
-      ? new SortedTree(this.#nodes, this.#changes, root)
-      : new Trie(this.#nodes, this.#changes, root as TrieBranch);
+    if (root instanceof SortedBranch) return new SortedTree(this.#nodes, this.#changes, root);
+    const trie = new Trie(this.#nodes, this.#changes, root as TrieBranch);
+    if (!this.#rules.oneTree) return trie;
+    return new MovingTree(this.#nodes, this.#changes, trie, (moved) => {
+      this.#content = moved;
+    });
   }
 }
 

@@ -1,14 +1,23 @@
+import type { MoveProgress } from "@destiny/core/state-tree/move";
+import { formatBytes } from "@destiny/system/files/format-bytes";
 import type { ConversionReport, StatusReport } from "../observability/status-report.ts";
 
-/** Sentences about unfinished conversions and indexes, as the replica that has executed most reports them. */
+/** Sentences about the move, conversions and indexes that are unfinished, as the replica that has executed most reports them. */
 export function conversionRemarksOf(statuses: readonly StatusReport[]): string[] {
   const [furthest] = statuses.toSorted((one, other) => other.executed - one.executed);
   const sentences = (furthest?.conversions ?? []).flatMap((each) => [
     ...progressOf(each),
     ...failuresOf(each),
   ]);
+  if (furthest?.move !== undefined) sentences.unshift(describeMove(furthest.move));
   // Names come from other machines, and must not control a terminal.
   return sentences.map((sentence) => sentence.replaceAll(/\p{C}/gu, " "));
+}
+
+/** The progress of the move after a raise. */
+export function describeMove({ movedBytes, remainingBytes }: MoveProgress): string {
+  const percent = Math.floor((100 * movedBytes) / Math.max(1, movedBytes + remainingBytes));
+  return `The data moves into the form of the new feature level: ${percent}% done, ${formatBytes(remainingBytes)} left.`;
 }
 
 /** The work that runs on a collection, in at most one sentence. */

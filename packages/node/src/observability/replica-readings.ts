@@ -127,4 +127,9 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
     "Entries of collections for which a conversion or the key function of a new index has failed",
     ({ conversions = [] }) => conversions.reduce((sum, { failed }) => sum + failed, 0),
   ],
+  [
+    "move_remaining_bytes",
+    "Data that background steps have yet to move into the form of a raised feature level",
+    ({ move }) => move?.remainingBytes ?? 0,
+  ],
 ];

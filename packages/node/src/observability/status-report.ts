@@ -7,6 +7,7 @@ import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status
 import type { IssuerUsage } from "@destiny/core/replica/wiring/replica-status";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
 import type { CacheUsage } from "@destiny/core/state-tree/hot-nodes";
+import type { MoveProgress } from "@destiny/core/state-tree/move";
 import { toHex } from "@destiny/core/wire/hex";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import type { RecentShare } from "@destiny/runtime/determinism/output/function-statistics";
@@ -152,6 +153,8 @@ export interface StatusReport
   readonly time?: TimeStatus;
   /** The collections whose conversions or indexes are unfinished. */
   readonly conversions: readonly ConversionReport[];
+  /** Present while the data moves into the form of a raised feature level. */
+  readonly move?: MoveProgress | undefined;
   /** The size of the state and its limits. */
   readonly quota?: QuotaStatus | undefined;
   /** The cache of the state. `hitRate` is from 0 to 1, or null before any access. */
@@ -242,6 +245,7 @@ export function statusReport(
     disk: status.disk ?? null,
     attachments: status.attachments,
     conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
+    move: core.move,
     instances,
     refused: Object.fromEntries(misbehaviour),
     ...more,

@@ -1,11 +1,13 @@
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
+import type { MoveProgress } from "@destiny/core/state-tree/move";
 import type { HostLog } from "@destiny/system/host-log";
-import { progressOf } from "../live/conversion-remarks.ts";
+import { describeMove, progressOf } from "../live/conversion-remarks.ts";
 
-/** Logs when background work on a collection begins and ends, and which entries fail. */
+/** Logs when background work on a collection or the move after a raise begins and ends, and which entries fail. */
 export class ConversionLog {
   readonly #log: HostLog;
   #last: readonly CollectionProgress[] = [];
+  #wasMoving = false;
 
   constructor(log: HostLog) {
     this.#log = log;
@@ -24,6 +26,13 @@ export class ConversionLog {
     for (const collection of before)
       if (!now.has(collection)) this.#log("info", "background steps have ended", { collection });
     this.#last = conversions;
+  }
+
+  observeMove(move: MoveProgress | undefined): void {
+    if (move !== undefined && !this.#wasMoving)
+      this.#log("info", "background steps run", { work: describeMove(move) });
+    if (move === undefined && this.#wasMoving) this.#log("info", "the data has moved", {});
+    this.#wasMoving = move !== undefined;
   }
 }
 

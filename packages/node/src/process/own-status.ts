@@ -79,6 +79,8 @@ export class OwnStatus implements StatusBackend {
     const status = replica.status();
     this.#progress.observe(status);
     this.#conversions.observe(status.core.conversions ?? []);
+    // A machine that only fetches the state knows nothing of a move.
+    if (replica.role === "member") this.#conversions.observeMove(status.core.move);
     this.#logNewQueryRemarks();
     return status;
   }

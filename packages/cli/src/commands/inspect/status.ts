@@ -53,9 +53,9 @@ Examples:
   destiny status --connect client.json     needs no key; asks the client ports and the status ports
 
 The first line says whether commands execute, and how many more replicas may fail. Whatever needs attention follows: a
-pending change with who is not ready and why, machines that join or leave, conversions and indexes with their failed
-entries, links and processors at their limits, and warnings about clocks, the quota, the disks, and a history
-that the replicas drop while no follower saves it.
+pending change with who is not ready and why, machines that join or leave, the move of the data after a raise,
+conversions and indexes with their failed entries, links and processors at their limits, and warnings about clocks, the
+quota, the disks, and a history that the replicas drop while no follower saves it.
 
 The first table has a line for each replica:
   state       "serving" if all is well; "awaiting admission" if its trusted signer

@@ -41,6 +41,7 @@ export function roundTasks<Entry extends Delivered>(
     keyExpiry(parts),
     userExpiry(parts),
     uploadExpiry(parts),
+    dataMove(parts),
     conversions(parts),
     commandSteps(parts),
     scheduledCommands(parts),
@@ -82,6 +83,21 @@ function uploadExpiry({ attachments, time }: TaskParts): RoundTask<unknown> {
     needsClocks: () => true,
     after: Ending.RoundWithTime,
     step: () => attachments.expire(time.now),
+  };
+}
+
+/** Moves the entries that feature level 9 has stored into the tree of level 10 (docs/adr/state.md). */
+function dataMove({ epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
+  const hasWork = (): boolean => !epoch.hasEnded && quota.sizes.tree.move !== undefined;
+  return {
+    hasWork,
+    due: "paced",
+    after: Ending.Round,
+    step() {
+      if (!hasWork()) return;
+      quota.sizes.tree.move?.step();
+      onStep();
+    },
   };
 }
 

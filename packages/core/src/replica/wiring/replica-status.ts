@@ -3,6 +3,7 @@ import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
 import type { InstanceStatus } from "../../ordering/orderer.ts";
 import type { CollectionProgress } from "../../service/interface/background-work.ts";
 import type { CacheUsage } from "../../state-tree/hot-nodes.ts";
+import type { MoveProgress } from "../../state-tree/move.ts";
 import { toHex } from "../../wire/hex.ts";
 import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
 import type { TimeStatus } from "../clock/clock-reader.ts";
@@ -50,6 +51,8 @@ export interface ReplicaStatus {
    * The collections whose conversions or indexes are unfinished; undefined for a service without collections.
    */
   readonly conversions?: readonly CollectionProgress[] | undefined;
+  /** Present while the data moves into the form of a raised feature level. */
+  readonly move?: MoveProgress | undefined;
   readonly quota?: QuotaStatus | undefined;
   /** Whether an unfinished import has closed the store. */
   readonly importing?: boolean;
@@ -80,6 +83,7 @@ export function statusOfState(
   | "configuration"
   | "admittedWith"
   | "conversions"
+  | "move"
   | "idempotency"
   | "quota"
   | "importing"
@@ -96,6 +100,7 @@ export function statusOfState(
     importing: state.traits.isImporting?.() === true,
     issuers: issuerUsageOf(state.users),
     conversions: state.background()?.progress(),
+    move: state.quota.sizes.tree.move?.progress,
   };
 }
 

@@ -2,10 +2,10 @@ import type { Digest } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import type { Entry, ScannedPage } from "../entries.ts";
 import type { HotNodes } from "../hot-nodes.ts";
-import { PAGE_BYTES_LIMIT } from "../node.ts";
+import { type Node, PAGE_BYTES_LIMIT } from "../node.ts";
 import { viewOf } from "../page-memory.ts";
 import { prefetchKeys } from "../read-ahead.ts";
-import type { SortedBranch } from "../sorted/sorted-branch.ts";
+import { SortedBranch } from "../sorted/sorted-branch.ts";
 import type { TreeChanges } from "../tree-changes.ts";
 import type { TreeContent } from "../tree-content.ts";
 import { ORDERED_CELL } from "./ordered/branch-bytes.ts";
@@ -83,6 +83,14 @@ export class Trie implements TreeContent {
     const cells = this.#vacate(0);
     cells[0] = SORTED_CELL;
     this.#root.sorted = sorted;
+  }
+
+  /** Gives up the nodes of a trie without entries, whose sorted tree goes on alone. */
+  release(node: Node = this.#root): void {
+    if (node instanceof SortedBranch) return;
+    if (node instanceof TrieBranch)
+      for (const child of this.#nodes.peekChildren(node)) this.release(child.node);
+    this.#changes.release(node);
   }
 
   bytesOf(first: number): number {
