@@ -88,14 +88,14 @@ function uploadExpiry({ attachments, time }: TaskParts): RoundTask<unknown> {
 
 /** Moves the entries that feature level 9 has stored into the tree of level 10 (docs/adr/state.md). */
 function dataMove({ epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
-  const hasWork = (): boolean => !epoch.hasEnded && quota.sizes.tree.move !== undefined;
+  const hasWork = (): boolean => !epoch.hasEnded && quota.sizes.move !== undefined;
   return {
     hasWork,
     due: "paced",
     after: Ending.Round,
     step() {
       if (!hasWork()) return;
-      quota.sizes.tree.move?.step();
+      quota.sizes.move?.step();
       onStep();
     },
   };

@@ -100,7 +100,7 @@ export function statusOfState(
     importing: state.traits.isImporting?.() === true,
     issuers: issuerUsageOf(state.users),
     conversions: state.background()?.progress(),
-    move: state.quota.sizes.tree.move?.progress,
+    move: state.quota.sizes.move?.progress,
   };
 }
 

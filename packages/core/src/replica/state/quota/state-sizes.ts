@@ -3,6 +3,7 @@ import type { Digest } from "../../../kernel/ids.ts";
 import { plainLimitFor } from "../../../service/interface/plain-limit.ts";
 import type { Service } from "../../../service/interface/service.ts";
 import type { KeptHistory, ServiceTraits } from "../../../service/interface/service-traits.ts";
+import type { Move } from "../../../state-tree/move.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentTable } from "../attachments/attachment-table.ts";
@@ -73,6 +74,11 @@ export class StateSizes {
   /** The size of the changes that this replica has only in memory. It is not replicated. */
   get unsavedBytes(): number {
     return this.tree.changedBytes;
+  }
+
+  /** Undefined also for a state that has no tree yet. */
+  get move(): Move | undefined {
+    return this.tree?.move;
   }
 
   get serviceBytes(): number {
