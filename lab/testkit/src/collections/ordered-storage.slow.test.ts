@@ -1,15 +1,8 @@
-// What a replica does around collections: quotas, upgrades, live queries and proofs.
+// What a replica does around collections: quotas, upgrades and live queries.
 
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
-import {
-  decodeProvenEntry,
-  encodeProvenEntry,
-  openProvenEntry,
-  type ProvenEntry,
-  proveEntry,
-} from "@destiny/core/replica/checkpoints/proven-entry";
 import { Dependencies } from "@destiny/core/replica/reads/live/dependencies";
 import { type Collections, collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
@@ -19,10 +12,7 @@ import { encodeJson, type Json } from "@destiny/core/service/values/canonical-js
 import { Convertible } from "@destiny/core/service/versions/convertible";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import { toHex } from "@destiny/core/wire/hex";
-import type { Anchor } from "@destiny/core/wire/peers/anchor";
-import { DecodeError } from "@destiny/core/wire/reader";
-import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { expect, test } from "vitest";
 import { keyOf, request, Stage } from "../time/stage.ts";
 
@@ -229,48 +219,6 @@ test("live queries notice every change before, during and after the steps of an 
   for (const _ of replica.steps()) change();
   replica.write([["0500", null]]);
   expect(update()).toEqual(["size", "sum"]);
-});
-
-function proofsOf({ stage }: Execution): (key: string) => ProvenEntry {
-  const { root, snapshot } = stage.checkpoint();
-  const anchor = { part: new Uint8Array(0), proof: { seq: 1, root, aggregate: new Uint8Array(0) } } as Anchor;
-  return (key) =>
-    present(proveEntry(encodeUtf8(`rows:${key}`), anchor, snapshot, { hash: digestOf }), "a proof");
-}
-
-function open(proof: ProvenEntry, key: string): string | undefined {
-  const value = openProvenEntry(
-    decodeProvenEntry(encodeProvenEntry(proof)),
-    encodeUtf8(`rows:${key}`),
-    digestOf,
-  );
-  return value && decodeUtf8(value).split("\n").at(-1);
-}
-
-test("a proof shows an entry, and cannot hide or change it", () => {
-  const replica = new Execution(FIRST);
-  replica.write([...ROWS, ["📦", 1]]);
-  const first = proofsOf(replica);
-  expect(["0007", "1009", "📦", "0007+"].map((key) => open(first(key), key))).toEqual([
-    '{"amount":7}',
-    '{"amount":1009}',
-    '{"amount":1}',
-    undefined,
-  ]);
-  const old = present(proofsOf(replica)("0007").ordered, "a path");
-  replica.write([["0007", 9]]);
-  const prove = proofsOf(replica);
-  const path = present(prove("0007").ordered, "a path");
-  const other = present(prove("1009").ordered, "a path");
-  for (const ordered of [
-    [],
-    old,
-    other,
-    path.slice(0, -1),
-    [...path.slice(0, -1), ...old.slice(-1)],
-    [...path, ...old.slice(-1)],
-  ])
-    expect(() => open({ ...prove("0007"), ordered }, "0007")).toThrow(DecodeError);
 });
 
 /** The digest after one command. */

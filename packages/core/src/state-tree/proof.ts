@@ -17,21 +17,32 @@ interface Source {
   childrenOf(branch: Branch, bound?: string): readonly Child[];
 }
 
+/** The value of each key, or undefined for an absent key. */
+type Values = readonly (Uint8Array | undefined)[];
+
+/** Names the keys that a proof has after its first ones, given their values and the encoded root. */
+export type FurtherKeys = (values: Values, root: Uint8Array) => readonly Uint8Array[];
+
 export interface Proven {
-  /** The value of each key, or undefined for an absent key. */
-  readonly values: readonly (Uint8Array | undefined)[];
+  readonly values: Values;
   readonly proof: readonly Uint8Array[];
 }
 
 /** The tree must be sealed. A key begins with the byte of its part. */
-export function prove(nodes: HotNodes, root: Branch, keys: readonly Uint8Array[]): Proven {
+export function prove(
+  nodes: HotNodes,
+  root: Branch,
+  keys: readonly Uint8Array[],
+  further?: FurtherKeys,
+): Proven {
   const proof: Uint8Array[] = [];
   const bytesOf = (node: Node): Uint8Array => proof[proof.push(nodes.peekVerified(node)) - 1] as Uint8Array;
   const childrenOf = (branch: Branch, bound?: string): Child[] => {
     bytesOf(branch);
     return nodes.peekChildren(branch, bound);
   };
-  return { values: search(root, keys, { hash: nodes.hash, bytesOf, childrenOf }), proof };
+  const search = searchOf(root, { hash: nodes.hash, bytesOf, childrenOf });
+  return { values: valuesOf(keys, search, proof[0] as Uint8Array, further), proof };
 }
 
 /**
@@ -42,7 +53,8 @@ export function verifyProof(
   proof: readonly Uint8Array[],
   keys: readonly Uint8Array[],
   { root, hash }: { readonly root: Digest; readonly hash: Hash },
-): (Uint8Array | undefined)[] {
+  further?: FurtherKeys,
+): Values {
   const rest = proof.toReversed();
   const bytesOf = ({ digest }: Node): Uint8Array => {
     const bytes = rest.pop();
@@ -52,14 +64,32 @@ export function verifyProof(
   const top = rootFor(proof[0] ?? new Uint8Array(0));
   top.digest = root;
   const childrenOf = (branch: Branch, bound?: string): Child[] => branch.decode(bytesOf(branch), bound);
-  const values = search(top, keys, { hash, bytesOf, childrenOf });
+  const values = valuesOf(
+    keys,
+    searchOf(top, { hash, bytesOf, childrenOf }),
+    proof[0] as Uint8Array,
+    further,
+  );
   if (rest.length > 0) throw new DecodeError("a proof with further nodes");
   return values;
 }
 
-function search(root: Branch, keys: readonly Uint8Array[], source: Source): (Uint8Array | undefined)[] {
+type Search = (key: Uint8Array) => Uint8Array | undefined;
+
+function valuesOf(
+  keys: readonly Uint8Array[],
+  search: Search,
+  root: Uint8Array,
+  further?: FurtherKeys,
+): Values {
+  const values = keys.map(search);
+  return [...values, ...(further?.(values, root) ?? []).map(search)];
+}
+
+/** Reads the root, which all searches share. */
+function searchOf(root: Branch, source: Source): Search {
   const top = source.childrenOf(root);
-  return keys.map((key) => {
+  return (key) => {
     const places =
       root instanceof SortedBranch ? [{ bound: boundOfKey(key), key }] : placesInTrie(top, key, source.hash);
     const values = places.map((place) => {
@@ -69,7 +99,7 @@ function search(root: Branch, keys: readonly Uint8Array[], source: Source): (Uin
       return valueIn(source.bytesOf(child.node), place.key);
     });
     return values.find((value) => value !== undefined);
-  });
+  };
 }
 
 function valueIn(page: Uint8Array, key: Uint8Array): Uint8Array | undefined {

@@ -1,6 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { UserEntry } from "@destiny/core/replica/state/users/entry-keys";
+import { StateTree } from "@destiny/core/state-tree/state-tree";
 import { encodeUploadStatus } from "@destiny/core/wire/attachments";
 import { Leaf } from "@destiny/core/wire/merkle";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
@@ -66,6 +67,19 @@ test.for([9, 10])("a state of level %i has all its records, and its members come
   expectAllRecords(nodes, level === 10);
   const { done, total } = checked(nodes, ({ hasMembers }) => hasMembers).progress;
   expect(done).toBeLessThan(total / 4);
+});
+
+test("a state has all its records after each step of the move", () => {
+  const machine = filled(9);
+  machine.checkpoint();
+  machine.tree = new StateTree(machine.nodes);
+  machine.tree.adopt(present(machine.saved ?? undefined, "a checkpoint"));
+  let steps = 0;
+  for (; machine.tree.move !== undefined; steps += 1) {
+    machine.tree.move.step();
+    expectAllRecords(nodesOf(machine), true);
+  }
+  expect(steps).toBeGreaterThan(1);
 });
 
 /** A page or a branch of the sorted tree with one entry. */

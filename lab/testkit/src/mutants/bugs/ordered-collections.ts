@@ -61,11 +61,12 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
     find: "[this.sizes.serviceEntries, this.sizes.tree.ordered]",
     replace: "[this.sizes.serviceEntries]",
   },
-  "ordered-proof-without-path": {
-    title: "takes a proof without a path in the ordered tree for the absence of its key",
-    ...testedBy("a proof shows"),
+  "proof-takes-any-node": {
+    title: "takes the nodes of a proof without comparing their digests",
+    source,
+    test: ["lab/testkit/src/collections/proven-rows.slow.test.ts", "cannot hide or change"],
     file: `${TREE}/proof.ts`,
-    find: "expected === undefined && path.length === 0",
-    replace: "path.length === 0",
+    find: "bytes === undefined || hash(bytes) !== digest",
+    replace: "bytes === undefined",
   },
 });

@@ -1,7 +1,9 @@
 import type { Digest } from "../../kernel/ids.ts";
+import { CATALOG_NAME } from "../../service/collections/changes.ts";
+import { RowReader } from "../../service/collections/rows/row-reader.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
-import { isBranchRecord } from "../../state-tree/node-formats.ts";
-import { verifyProof } from "../../state-tree/proof.ts";
+import { hasSortedTree, isBranchRecord } from "../../state-tree/node-formats.ts";
+import { type FurtherKeys, verifyProof } from "../../state-tree/proof.ts";
 import { orderedKeyOf } from "../../state-tree/text-keys.ts";
 import { ORDERED_PART } from "../../state-tree/tree-content.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -9,6 +11,7 @@ import { rootFromPath } from "../../wire/merkle.ts";
 import { type Anchor, pageLeaf } from "../../wire/peers/anchor.ts";
 import { CheckpointProof } from "../../wire/peers/progress.ts";
 import { DecodeError, Reader } from "../../wire/reader.ts";
+import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { Part, partKey } from "../state/tree/tree-parts.ts";
@@ -16,8 +19,11 @@ import type { TreeSnapshot } from "./transfer/tree-snapshot.ts";
 
 /** Upper bound on the number of branches between the root and a page. */
 const BRANCHES_MAX = 64;
-/** While the state moves, a key has three places beside the first. */
-const FURTHER_NODES_MAX = 3 * BRANCHES_MAX;
+/** While the state moves, a key has three places beside the first, and the catalog has two. */
+const FURTHER_NODES_MAX = 5 * BRANCHES_MAX;
+const CATALOG_KEY = partKey(Part.Map, encodeUtf8(CATALOG_NAME));
+/** The first of these bytes in a name ends the name of a collection. The key of an entry follows a colon. */
+const NAME_ENDS = { colon: 0x3a, numberSign: 0x23 } as const;
 
 /**
  * An entry of the replicated state at a stable checkpoint, with a proof that the cluster's public keys
@@ -30,7 +36,7 @@ export interface ProvenEntry {
    * tree.
    */
   readonly part: Digest;
-  /** The root of the state tree, and the nodes on the paths to the key. */
+  /** The root of the state tree, and the nodes on the paths to the key and, for a row, to the catalog. */
   readonly nodes: readonly Uint8Array[];
 }
 
@@ -48,12 +54,24 @@ export function proveEntry(
   const mark = traits?.steps && partKey(Part.Map, traits.steps.unfinishedKey);
   if (mark && snapshot.prove([mark]).values[0] !== undefined) return null;
   const part = pageLeaf(0, anchor.part, hash);
-  return { checkpoint: anchor.proof, part, nodes: snapshot.prove(keysInTree(key)).proof };
+  return { checkpoint: anchor.proof, part, nodes: snapshot.prove(keysInTree(key), catalogFor(key)).proof };
 }
 
 /** A service's key may be in its map or in its collections. */
 function keysInTree(key: Uint8Array): Uint8Array[] {
   return [partKey(Part.Map, key), partKey(ORDERED_PART, orderedKeyOf(key))];
+}
+
+/** From feature level 10 on, a row can only be read with the layouts in the catalog. */
+function catalogFor(key: Uint8Array): FurtherKeys {
+  return ([, row], root) =>
+    row !== undefined && collectionIn(key) !== undefined && hasSortedTree(root) ? [CATALOG_KEY] : [];
+}
+
+/** The collection of an entry with this name; undefined for the other names that collections store. */
+function collectionIn(name: Uint8Array): Uint8Array | undefined {
+  const end = name.findIndex((byte) => byte === NAME_ENDS.colon || byte === NAME_ENDS.numberSign);
+  return name[end] === NAME_ENDS.colon ? name.subarray(0, end) : undefined;
 }
 
 export function encodeProvenEntry({ checkpoint, part, nodes }: ProvenEntry): Uint8Array {
@@ -86,8 +104,9 @@ function branchesBeforePage(nodes: readonly Uint8Array[]): number {
 }
 
 /**
- * Returns the proven value for a key of the service, or undefined if the key is proven absent. Throws {@link
- * DecodeError} if the proof is invalid. The caller must verify the checkpoint's certificate.
+ * Returns the proven value for a key of the service, or undefined if the key is proven absent. The value of a
+ * collection's entry is its JSON, and in a state of level 9 its stored row. Throws {@link DecodeError} if the proof is
+ * invalid. The caller must verify the checkpoint's certificate.
  */
 export function openProvenEntry(
   { checkpoint, part, nodes }: ProvenEntry,
@@ -99,6 +118,8 @@ export function openProvenEntry(
   const root = hash(top);
   if (rootFromPath(root, { index: 1, count: 2 }, [part], hash) !== checkpoint.root)
     throw new DecodeError("a proof of another checkpoint");
-  const [inMap, inCollections] = verifyProof(nodes, keysInTree(key), { root, hash });
-  return inCollections ?? inMap;
+  const [inMap, row, ...catalog] = verifyProof(nodes, keysInTree(key), { root, hash }, catalogFor(key));
+  const collection = collectionIn(key);
+  if (row === undefined || collection === undefined || catalog.length === 0) return row ?? inMap;
+  return new RowReader(catalog[0]).decode(decodeUtf8(collection), row).json;
 }

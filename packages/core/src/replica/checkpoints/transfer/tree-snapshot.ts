@@ -2,7 +2,7 @@ import type { Port } from "../../../effects/port.ts";
 import type { ReplicaId } from "../../../kernel/ids.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Branch, type Node } from "../../../state-tree/node.ts";
-import { type Proven, prove } from "../../../state-tree/proof.ts";
+import { type FurtherKeys, type Proven, prove } from "../../../state-tree/proof.ts";
 import {
   type FetchNodes,
   NODES_BYTES_MAX,
@@ -84,8 +84,8 @@ export class TreeSnapshot {
   }
 
   /** The values of keys of the tree, with their Merkle proof. */
-  prove(keys: readonly Uint8Array[]): Proven {
-    return prove(this.#nodes, this.#root, keys);
+  prove(keys: readonly Uint8Array[], further?: FurtherKeys): Proven {
+    return prove(this.#nodes, this.#root, keys, further);
   }
 
   /**
