@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
+import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { DELETION_STEP_TAG } from "@destiny/core/key-value/pending-deletion";
 import { StoreDraft } from "@destiny/core/key-value/store-draft";
@@ -10,13 +10,12 @@ import type { Invocation, ServiceEvent, StateSize } from "@destiny/core/service/
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import { MalformedOperation } from "@destiny/core/service/interface/service";
 import { failureText } from "@destiny/core/service/values/failure-text";
-import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
-import { MemoryNodes } from "@destiny/core/state-tree/node-store";
-import { StateTree } from "@destiny/core/state-tree/state-tree";
+import type { WorkMeter } from "@destiny/core/service/values/work";
+import type { StateTree } from "@destiny/core/state-tree/state-tree";
 import { traitsOf } from "@destiny/core/traits/traits-of";
 import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { toHex } from "@destiny/core/wire/hex";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { TreeMachine } from "./tree-machine.ts";
 
 interface Scheduled {
   readonly number: number;
@@ -27,28 +26,45 @@ interface Scheduled {
 
 const ANYBODY: Digest = "\0".repeat(32);
 
+/** The levels at which a test runs. A store across the raise begins at level 9, and `upgrade` takes it on. */
+export const STAGES = ["level 9", "level 10", "across the raise"] as const;
+export type Stage = (typeof STAGES)[number];
+
 /**
  * The key-value store on a state tree, with events, time and scheduled commands as a replica provides them,
  * but without a cluster.
  */
 export class StoreInMemory {
   readonly service: KeyValue = new KeyValue();
-  readonly tree: StateTree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
   /** The event with the number n is at index n − 1. */
   readonly events: ServiceEvent[] = [];
-  featureLevel: number = NEWEST_FEATURE_LEVEL;
+  /** The work of all calls. */
+  readonly work: WorkMeter = { units: 0 };
   restoreMark = 0;
   /** What the store is told of the state's size. */
   size: StateSize = { storedBytes: 2_000, countedBytes: 1_000, quotaBytes: null, diskRoomBytes: null };
   /** Whether the steps of a deletion wait for {@link step}. Otherwise they follow their operation at once. */
   holdsSteps = false;
+  readonly #stage: Stage;
+  readonly #machine: TreeMachine;
   #wantsStep = false;
   #scheduled: Scheduled[] = [];
   #lastNumber = 0;
   #now = 1_700_000_000_000;
 
-  constructor() {
+  constructor(stage: Stage = "level 10") {
+    this.#stage = stage;
+    this.#machine = new TreeMachine(stage === "level 10" ? NEWEST_FEATURE_LEVEL : OLDEST_FEATURE_LEVEL);
     this.service.state.moveInto(new PartEntries(this.tree, Part.Map));
+  }
+
+  get tree(): StateTree {
+    return this.#machine.tree;
+  }
+
+  /** Whether all entries lie in the tree of level 10. */
+  get isSorted(): boolean {
+    return this.tree.sortedEntries !== undefined;
   }
 
   /** The number of scheduled commands that have not run. */
@@ -96,6 +112,30 @@ export class StoreInMemory {
     return true;
   }
 
+  /** Continues with a tree that is read from a checkpoint. */
+  restart(): void {
+    this.#machine.checkpoint();
+    this.#machine.restart();
+    this.service.state.moveInto(new PartEntries(this.tree, Part.Map));
+  }
+
+  /**
+   * For a store across the raise: raises the level, or runs the next step that moves the tree's entries or the
+   * store's records. Returns false if nothing was left to do.
+   */
+  upgrade(): boolean {
+    if (this.#stage !== "across the raise") return false;
+    if (this.#machine.featureLevel < NEWEST_FEATURE_LEVEL) {
+      this.#machine.featureLevel = NEWEST_FEATURE_LEVEL;
+      this.restart();
+      return true;
+    }
+    const move =
+      this.tree.move ?? traitsOf(this.service).oldRecordsIn?.(new PartEntries(this.tree, Part.Map));
+    move?.step();
+    return Boolean(move);
+  }
+
   /** Frees all compacted changes, as replicas do once those exceed their retention. */
   eraseCompacted(): void {
     const entries = new PartEntries(this.tree, Part.Map);
@@ -127,7 +167,8 @@ export class StoreInMemory {
     const result = run({
       caller,
       isScheduled,
-      featureLevel: this.featureLevel,
+      featureLevel: this.#machine.featureLevel,
+      work: this.work,
       restoreMark: this.restoreMark,
       stateSize: () => this.size,
       requestStep: () => {

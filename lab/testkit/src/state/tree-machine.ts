@@ -33,18 +33,19 @@ export class TreeMachine {
   nodes!: HotNodes;
   tree!: StateTree;
   saved: Branch | null = null;
-  readonly #featureLevel: number;
+  /** A change takes effect at the next restart. */
+  featureLevel: number;
   readonly #cacheBytes: number | undefined;
 
   constructor(featureLevel: number, cacheBytes?: number) {
-    this.#featureLevel = featureLevel;
+    this.featureLevel = featureLevel;
     this.#cacheBytes = cacheBytes;
     this.restart();
   }
 
   restart(rootId: number | undefined = this.saved?.id): void {
     this.nodes = new HotNodes(digestOf, this.disk, this.#cacheBytes);
-    this.tree = new StateTree(this.nodes, rulesOf({ featureLevel: this.#featureLevel }));
+    this.tree = new StateTree(this.nodes, rulesOf({ featureLevel: this.featureLevel }));
     this.saved = rootId === undefined ? null : this.nodes.rootAt(rootId);
     if (this.saved !== null) this.tree.adopt(this.saved);
   }

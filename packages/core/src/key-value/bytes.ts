@@ -43,6 +43,9 @@ export function intervalOfPrefix(prefix: Uint8Array): Interval {
   return { start: prefix, end: joinBytes(prefix, [RESERVED]) };
 }
 
+/** All keys of users. The store's own entries lie above them. */
+export const ALL_KEYS: Interval = intervalOfPrefix(NO_BYTES);
+
 /** The keys that pass a filter of events. */
 export function intervalOfFilter({ key, isPrefix }: EventFilter): Interval {
   return isPrefix ? intervalOfPrefix(key) : { start: key, end: joinBytes(key, [0]) };

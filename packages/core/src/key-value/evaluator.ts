@@ -118,17 +118,19 @@ export class Evaluator<Step extends { readonly type: string }> {
   delete(keys: Interval, limit: number, withPrevious: boolean): Keys {
     // Without a limit, the draft refuses the key beyond those that an operation may change.
     const found = this.#draft.list(keys, (limit || STORE_LIMITS.changesMax) + 1);
-    const deleted = limit === 0 ? found : found.slice(0, limit);
     const entries: Listed[] = [];
-    for (const each of deleted) {
+    let count = 0;
+    for (const each of found) {
+      if (limit > 0 && count === limit) return { count, entries, next: each.key };
       if (withPrevious) {
         const entry = { key: each.key, revisions: each.etcdRevisions, value: this.reader.valueOf(each) };
         if (!this.takeRoomFor(entry)) throw tooMuch();
         entries.push(entry);
       }
       this.#draft.delete(each.key.slice());
+      count += 1;
     }
-    return { count: deleted.length, entries, next: found[deleted.length]?.key ?? null };
+    return { count, entries, next: null };
   }
 
   /**

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { type Stage, StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test, vi } from "vitest";
 import { Part, partKey } from "../replica/state/tree/tree-parts.ts";
 import { MalformedOperation } from "../service/interface/service.ts";
@@ -24,8 +24,8 @@ function range(after: string | null = null): Uint8Array {
   return encodeRequest({ ...NOTHING, success: [{ type: "range", ...page }] });
 }
 
-function filled(count: number): StoreInMemory {
-  const store = new StoreInMemory();
+function filled(count: number, stage?: Stage): StoreInMemory {
+  const store = new StoreInMemory(stage);
   for (let i = 0; i < count; i += 1) store.apply(encodePut(`key ${i}`, VALUE));
   return store;
 }
@@ -73,9 +73,9 @@ test("a store that gets a state with revisions by a transfer keeps revisions fro
   expect(behind.dump()).toEqual(ahead.dump());
 });
 
-test("the index is built in bounded steps between other writes, equally at all replicas, and misses no key", () => {
-  const store = filled(6000);
-  const other = filled(6000);
+test("at level 9 the index is built in bounded steps between other writes, equally at all replicas, and misses no key", () => {
+  const store = filled(6000, "level 9");
+  const other = filled(6000, "level 9");
   // Other parts of the state differ between replicas until a checkpoint.
   for (let i = 0; i < 300; i += 1) other.tree.put(partKey(Part.Time, encodeUtf8(`${i}`)), VALUE);
   const keys = new Set(Array.from({ length: 6000 }, (_, i) => `key ${i}`));

@@ -3,11 +3,6 @@ import { Writer } from "../wire/writer.ts";
 import { readChosenId, writeChosenId } from "./lease-id.ts";
 import { type Revisions, readRevisions, writeRevisions } from "./results.ts";
 
-/**
- * The index has a copy of each value up to this size. The state tree places keys by their digests, so without
- * the copy a range would read one page for each key, from the disk if the state is larger than the cache.
- */
-export const COPIED_BYTES_MAX = 128;
 const HAS_REVISIONS = 1;
 const HAS_VALUE = 2;
 const HAS_ETCD_REVISIONS = 4;
@@ -18,7 +13,7 @@ const REVISIONS_BYTES = 24;
 const ETCD_REVISIONS_BYTES = 12;
 
 /** The index's entry for a key. */
-interface IndexEntry {
+export interface IndexEntry {
   /** Null if the key was written before the store kept revisions. */
   readonly revisions: Revisions | null;
   /** Null if the key was written before the store kept a history. Its etcd revisions are then `revisions`. */
@@ -29,16 +24,20 @@ interface IndexEntry {
   readonly size: number | undefined;
 }
 
-/** Encodes the index's entry for a key. The revisions are as in {@link IndexEntry}. */
+/**
+ * Encodes the index's entry for a key. The revisions are as in {@link IndexEntry}. A value up to
+ * `copiedBytesMax` takes the place of its size.
+ */
 export function encodeIndexEntry(
   value: Uint8Array,
   revisions: Revisions | null,
-  etcdRevisions: Revisions | null = null,
+  etcdRevisions: Revisions | null,
+  copiedBytesMax: number = SIZE_BYTES,
 ): Uint8Array {
-  const isCopied = value.length <= COPIED_BYTES_MAX;
+  const isCopied = value.length <= copiedBytesMax;
   const numberBytes =
     (revisions === null ? 0 : REVISIONS_BYTES) + (etcdRevisions === null ? 0 : ETCD_REVISIONS_BYTES);
-  const out = new Writer(1 + numberBytes + (isCopied ? value.length : SIZE_BYTES));
+  const out = Writer.pooled(1 + numberBytes + (isCopied ? value.length : SIZE_BYTES));
   const numberFlags =
     (revisions === null ? 0 : HAS_REVISIONS) | (etcdRevisions === null ? 0 : HAS_ETCD_REVISIONS);
   const chosenLease = etcdRevisions?.chosenLease;

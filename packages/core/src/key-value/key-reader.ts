@@ -4,7 +4,7 @@ import { contains, type Interval, NO_BYTES, remainderOf } from "./bytes.ts";
 import type { WithValues } from "./etcd/requests.ts";
 import type { ChangeHistory } from "./history/change-history.ts";
 import { endOfRevision, type PastKey, rewound, undone, type VisitedKey } from "./history/past-keys.ts";
-import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
+import { DELETION_LIMITS, ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
 import { StoreRefusal } from "./refusal.ts";
 import type { StoreDraft } from "./store-draft.ts";
 
@@ -51,21 +51,29 @@ export class KeyReader {
    * the values of the first `values` keys.
    */
   keysAt(interval: Interval, revision = 0, values = 0): Generator<VisitedKey> {
-    if (revision === 0) return this.#currentKeys(interval, values);
+    if (revision === 0) return this.newestKeys(interval, values);
     const history = present(this.#draft.history, "a history for an old revision");
-    if (revision === history.revision) return this.#currentKeys(interval, values);
+    if (revision === history.revision) return this.newestKeys(interval, values);
     return this.#existing(this.#pastKeys(history, interval, revision, values), history);
   }
 
-  *#currentKeys(interval: Interval, values = 0): Generator<VisitedKey> {
-    for (let rest = interval, left = values; ; left -= BATCH_KEYS) {
-      const batch = this.#draft.list(rest, BATCH_KEYS);
-      if (left > 1) this.#draft.readAhead(batch, left);
-      for (const { key, etcdRevisions, copy, size } of batch)
+  /** The first `count` of the newest keys of an interval. Otherwise as {@link keysAt}. */
+  *newestKeys(
+    interval: Interval,
+    values = 0,
+    count: number = Number.POSITIVE_INFINITY,
+  ): Generator<VisitedKey> {
+    for (let rest = interval, listed = 0; listed < count;) {
+      const wanted = Math.min(BATCH_KEYS, count - listed);
+      const { keys, isCut } = this.#draft.batch(rest, wanted);
+      if (values - listed > 1) this.#draft.readAhead(keys, values - listed);
+      for (const { key, etcdRevisions, copy, size } of keys)
         yield { key, revisions: etcdRevisions, copy, size };
-      const last = batch[BATCH_KEYS - 1];
+      const last = isCut ? keys.at(-1) : keys[wanted - 1];
       if (last === undefined) return;
+      if (isCut) this.#visitsLeft -= DELETION_LIMITS.stepBytes / BYTES_PER_VISIT;
       rest = remainderOf(rest, last.key, false);
+      listed += keys.length;
     }
   }
 
@@ -85,7 +93,7 @@ export class KeyReader {
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
     }
     const own = uncommitted.filter(({ key }) => contains(interval, key));
-    const committed = undone(this.#currentKeys(interval, values), own);
+    const committed = undone(this.newestKeys(interval, values), own);
     const position = endOfRevision(Math.max(revision, indexedAfter));
     return undone(rewound(committed, chunks, interval, position), changes);
   }

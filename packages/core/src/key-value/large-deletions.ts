@@ -24,15 +24,17 @@ export function deleteInterval(
   const before = draft.changes;
   for (const part of partsOutside(draft.deletion, keys)) {
     const room = Math.max(0, STORE_LIMITS.changesMax - reserved - draft.changes);
-    const found = draft.list(part, room + 1);
+    const { keys: found, isCut } = draft.batch(part, room + 1);
+    let hasMore = isCut;
     for (const each of found) {
       if (draft.changes > 0 && (found.length > room || draft.isFull)) {
-        postponeInterval(draft, part);
+        hasMore = true;
         break;
       }
       beforeRemoval(each);
       draft.delete(each.key.slice());
     }
+    if (hasMore) postponeInterval(draft, part);
   }
   return draft.changes - before;
 }
@@ -51,7 +53,11 @@ export function runDeletionStep(entries: Entries, invocation: Invocation): Uint8
   const { lease, intervals, remaining } = draft.resumeDeletion();
   const { changesMax } = STORE_LIMITS;
   const keys = lease === 0 ? [] : draft.leases.keysOf({ id: lease }, changesMax);
-  for (const interval of intervals) keys.push(...draft.keysOf(interval, changesMax - keys.length));
+  for (const interval of intervals) {
+    const batch = draft.keysOf(interval, changesMax - keys.length);
+    keys.push(...batch.keys);
+    if (batch.isCut) break;
+  }
   draft.deleteUntilFull(keys);
   if (draft.changes < remaining) draft.postpone({ remaining: remaining - draft.changes, lease, intervals });
   draft.commit(invocation);

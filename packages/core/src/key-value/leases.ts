@@ -7,10 +7,10 @@ import { toHex } from "../wire/hex.ts";
 import { fromDigest, Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import type { Rights } from "./access.ts";
-import { type Interval, intervalOfPrefix, NO_BYTES } from "./bytes.ts";
+import { ALL_KEYS, type Interval, NO_BYTES } from "./bytes.ts";
 import { CHOSEN_BASE, CHOSEN_ID_BYTES, type EtcdLeaseId, readChosenId, writeChosenId } from "./lease-id.ts";
 import { LEASE_LIMITS, STORE_LIMITS } from "./limits.ts";
-import { OrderedKeys } from "./ordered-keys.ts";
+import type { OpenMap, OrderedMap } from "./ordered-map.ts";
 import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 import { StoreRefusal } from "./refusal.ts";
 
@@ -45,7 +45,6 @@ export interface LeaseKeys {
   readonly next: Uint8Array | null;
 }
 
-const ALL_KEYS = intervalOfPrefix(NO_BYTES);
 const ID_BYTES = 6;
 const AFTER_ALL_IDS = new Uint8Array(ID_BYTES + 1).fill(0xff);
 /**
@@ -61,16 +60,16 @@ const LAST_ID = Uint8Array.of(1);
 export class Leases {
   readonly #writes: PendingWrites;
   /** An ordered set with one member for each attached key: the id of the key's lease, followed by the key. */
-  readonly #attachedKeys: OrderedKeys;
+  readonly #attachedKeys: OrderedMap;
   /** The ids of the leases that were granted through etcd's API, each with its chosen id or no bytes. */
-  readonly #listed: OrderedKeys;
+  readonly #listed: OrderedMap;
   readonly #restoreMark: number;
 
-  constructor(writes: PendingWrites, restoreMark: number) {
+  constructor(writes: PendingWrites, openMap: OpenMap, restoreMark: number) {
     this.#restoreMark = restoreMark;
     this.#writes = writes;
-    this.#attachedKeys = new OrderedKeys(writes, RecordKind.LeaseKeysNode);
-    this.#listed = new OrderedKeys(writes, RecordKind.ListedLeasesNode);
+    this.#attachedKeys = openMap(RecordKind.LeaseKey, writes);
+    this.#listed = openMap(RecordKind.ListedLease, writes);
   }
 
   find(id: number): Lease | undefined {

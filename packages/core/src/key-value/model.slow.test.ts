@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { STAGES, StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
@@ -219,6 +219,7 @@ const action = fc.oneof(
   fc.record({ type: of("keepAlive", "keepAlive", "revoke", "timeToLive"), lease }),
   fc.record({ type: of("plain"), key, value: fc.option(value) }),
   fc.record({ type: of("wait"), millis: of(1000, 1999) }),
+  fc.record({ type: of("upgrade") }),
 );
 
 function outcomeOf(run: () => unknown): unknown {
@@ -245,6 +246,7 @@ function act(
   model: Model,
   next: typeof action extends fc.Arbitrary<infer A> ? A : never,
 ): void {
+  if (next.type === "upgrade") return void store.upgrade();
   if (next.type === "wait") return wait(store, model, next.millis);
   if (next.type !== "plain") {
     const actual = outcomeOf(() => decodeResult(store.apply(encodeRequest(next))));
@@ -257,33 +259,36 @@ function act(
   model.finish();
 }
 
-test("results and events equal those of a plain map, with transactions, leases, and keys from before the revisions", async () => {
-  const history = fc.property(
-    fc.array(key, { maxLength: 4 }),
-    fc.array(action, { maxLength: 40, size: "max" }),
-    (older, actions) => {
-      const store = new StoreInMemory();
-      const model = new Model();
-      for (const each of older) {
-        store.apply(encodePut(each, Uint8Array.of(1)));
-        model.keys.set(each, {
-          value: Uint8Array.of(1),
-          revisions: { createRevision: 1, modRevision: 1, version: 1, lease: 0 },
-        });
-      }
-      for (const next of [{ type: "grant", ttlMillis: TTL } as const, ...actions]) act(store, model, next);
+test.each(STAGES)(
+  "results and events equal those of a plain map, with transactions, leases, and keys from before the revisions (%s)",
+  async (stage) => {
+    const history = fc.property(
+      fc.array(key, { maxLength: 4 }),
+      fc.array(action, { maxLength: 40, size: "max" }),
+      (older, actions) => {
+        const store = new StoreInMemory(stage);
+        const model = new Model();
+        for (const each of older) {
+          store.apply(encodePut(each, Uint8Array.of(1)));
+          model.keys.set(each, {
+            value: Uint8Array.of(1),
+            revisions: { createRevision: 1, modRevision: 1, version: 1, lease: 0 },
+          });
+        }
+        for (const next of [{ type: "grant", ttlMillis: TTL } as const, ...actions]) act(store, model, next);
 
-      const [start, ...changes] = store.events;
-      expect(start?.type).toBe("start");
-      expect(changes.map((event) => ({ key: decodeUtf8(event.key), ...decodeChange(event.data) }))).toEqual(
-        model.events,
-      );
-      expect(store.events.length).toBe(model.revision);
-      expect(store.service.state.size).toBe(model.keys.size);
-    },
-  );
-  await fc.assert(history, { numRuns: 120 });
-});
+        const [start, ...changes] = store.events;
+        expect(start?.type).toBe("start");
+        expect(changes.map((event) => ({ key: decodeUtf8(event.key), ...decodeChange(event.data) }))).toEqual(
+          model.events,
+        );
+        expect(store.events.length).toBe(model.revision);
+        expect(store.service.state.size).toBe(model.keys.size);
+      },
+    );
+    await fc.assert(history, { numRuns: 80 });
+  },
+);
 
 function etcdOperation(...success: EtcdStep[]): Uint8Array {
   return encodeEtcdRequest({ type: "transaction", compare: [], success, failure: [] });
@@ -303,29 +308,32 @@ function copiesOf({ events }: Model): Map<string, Stored>[] {
   return copies;
 }
 
-test("a history changes no result or event, counts one revision for each operation, and shows every old revision", async () => {
-  const history = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
-    const store = new StoreInMemory();
-    const model = new Model();
-    store.apply(etcdOperation());
-    for (const next of actions) act(store, model, next);
-    const changes = store.events
-      .slice(1)
-      .map(({ key, data }) => ({ key: decodeUtf8(key), ...decodeChange(data) }));
-    expect(changes).toEqual(model.events);
+test.each(STAGES)(
+  "a history changes no result or event, counts one revision for each operation, and shows every old revision (%s)",
+  async (stage) => {
+    const history = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
+      const store = new StoreInMemory(stage);
+      const model = new Model();
+      store.apply(etcdOperation());
+      for (const next of actions) act(store, model, next);
+      const changes = store.events
+        .slice(1)
+        .map(({ key, data }) => ({ key: decodeUtf8(key), ...decodeChange(data) }));
+      expect(changes).toEqual(model.events);
 
-    const copies = copiesOf(model);
-    for (const [index, copy] of copies.entries()) {
-      const keys = intervalOfPrefix(NO_BYTES);
-      const read = etcdOperation({ type: "range", keys, revision: index + 1, take: 99, withValues: true });
-      const entries = [...copy]
-        .sort(([a], [b]) => order(a, b))
-        .map(([key, stored]) => ({ key: encodeUtf8(key), ...stored }));
-      const revision = copies.length;
-      const results = [{ type: "range", revision, count: entries.length, entries, next: null }] as const;
-      const expected: EtcdResult = { revision, answer: { type: "transaction", succeeded: true, results } };
-      expect(decodeEtcdResult(store.query(read))).toEqual(expected);
-    }
-  });
-  await fc.assert(history, { numRuns: 60 });
-});
+      const copies = copiesOf(model);
+      for (const [index, copy] of copies.entries()) {
+        const keys = intervalOfPrefix(NO_BYTES);
+        const read = etcdOperation({ type: "range", keys, revision: index + 1, take: 99, withValues: true });
+        const entries = [...copy]
+          .sort(([a], [b]) => order(a, b))
+          .map(([key, stored]) => ({ key: encodeUtf8(key), ...stored }));
+        const revision = copies.length;
+        const results = [{ type: "range", revision, count: entries.length, entries, next: null }] as const;
+        const expected: EtcdResult = { revision, answer: { type: "transaction", succeeded: true, results } };
+        expect(decodeEtcdResult(store.query(read))).toEqual(expected);
+      }
+    });
+    await fc.assert(history, { numRuns: 40 });
+  },
+);

@@ -6,6 +6,7 @@ import type { Rights } from "./access.ts";
 import { type Interval, intervalOf, remainderOf } from "./bytes.ts";
 import { checkTransaction, Evaluator } from "./evaluator.ts";
 import type { VisitedKey } from "./history/past-keys.ts";
+import type { Batch } from "./key-index.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { StoreRefusal } from "./refusal.ts";
 import {
@@ -99,28 +100,29 @@ function listPage(step: RangeStep, run: Run): StepResult {
   const { after, reverse, keysOnly } = step;
   const keys = after === null ? intervalOf(step) : remainderOf(intervalOf(step), encodeUtf8(after), reverse);
   const limit = Math.min(step.limit, run.keysLeft);
-  const found = listTextKeys(run.draft, keys, limit + 1, reverse);
+  const { keys: found, isCut } = listTextKeys(run.draft, keys, limit + 1, reverse);
   if (!keysOnly) run.draft.readAhead(found, limit);
   const { entries } = run.evaluator.list(found, limit, !keysOnly);
   if (entries.length === 0 && found[0] !== undefined) throw tooLarge(decodeUtf8(found[0].key));
   run.keysLeft -= entries.length;
-  return { type: "range", entries, more: found.length > entries.length };
+  return { type: "range", entries, more: isCut || found.length > entries.length };
 }
 
 /**
  * Up to `count` keys of an interval. The keys of this API are text, so the binary keys of etcd's API are left
  * out.
  */
-function listTextKeys(draft: StoreDraft, keys: Interval, count: number, reverse: boolean): VisitedKey[] {
+function listTextKeys(draft: StoreDraft, keys: Interval, count: number, reverse: boolean): Batch<VisitedKey> {
   const found: VisitedKey[] = [];
   for (let rest = keys, wanted = count; ; wanted = BATCH_KEYS) {
-    const batch = draft.list(rest, wanted, reverse);
+    const { keys: batch, isCut } = draft.batch(rest, wanted, reverse);
     for (const each of batch) {
       if (isUtf8(each.key)) found.push(each);
       else draft.countScanned(each.key.length);
     }
-    const last = batch[wanted - 1];
-    if (last === undefined || found.length >= count) return found.slice(0, count);
+    const last = isCut ? batch.at(-1) : batch[wanted - 1];
+    if (last === undefined || found.length >= count || (isCut && found.length > 0))
+      return { keys: found.slice(0, count), isCut };
     draft.checkWork("the range passes too many binary keys, so choose a narrower range");
     rest = remainderOf(rest, last.key, reverse);
   }

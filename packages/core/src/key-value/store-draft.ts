@@ -5,10 +5,9 @@ import type { Retention } from "../service/interface/service-traits.ts";
 import { VALUE_BYTES_MAX } from "../service/storage/entries.ts";
 import { WORK } from "../service/values/work.ts";
 import type { Entries, TreeView } from "../state-tree/state-tree.ts";
-import { type Interval, NO_BYTES } from "./bytes.ts";
+import { type Interval, NO_BYTES, remainderOf } from "./bytes.ts";
 import { ChangeHistory } from "./history/change-history.ts";
-import { decodeIndexEntry, encodeIndexEntry } from "./index-entry.ts";
-import { indexNextPages } from "./index-scan.ts";
+import { type Batch, type KeyIndex, TreeIndex } from "./key-index.ts";
 import {
   type Found,
   type Indexed,
@@ -19,8 +18,9 @@ import {
 } from "./key-revisions.ts";
 import { CHOSEN_BASE } from "./lease-id.ts";
 import { Leases } from "./leases.ts";
+import { BuiltIndex } from "./level-9/built-index.ts";
+import { moveEntries } from "./level-9/moving-maps.ts";
 import { DELETION_LIMITS, STORE_LIMITS } from "./limits.ts";
-import { OrderedKeys } from "./ordered-keys.ts";
 import {
   covers,
   DELETION_KEY,
@@ -31,7 +31,7 @@ import {
 import { PendingWrites, RecordKind } from "./pending-writes.ts";
 import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Stored } from "./results.ts";
-import { readHeader, writeHeader } from "./store-header.ts";
+import { mapsAt, readHeader, writeHeader } from "./store-header.ts";
 
 type DraftContext = Pick<Invocation, "restoreMark" | "work" | "isBundled" | "requestStep">;
 
@@ -39,8 +39,7 @@ type DraftContext = Pick<Invocation, "restoreMark" | "work" | "isBundled" | "req
  * The store as one operation sees and changes it. Nothing reaches the state before `commit`.
  *
  * Once the store keeps revisions, each change of a key is an event, and the store's revision is the number of
- * its last event. A revision is therefore also a cursor of events. The ordered index has all keys that were
- * written since revisions were turned on, and `extendIndex` adds the older keys.
+ * its last event. A revision is therefore also a cursor of events.
  */
 export class StoreDraft {
   readonly leases: Leases;
@@ -50,7 +49,7 @@ export class StoreDraft {
   /** The size of the values that the operation has removed. */
   #removedBytes = 0;
   readonly #writes: PendingWrites;
-  readonly #index: OrderedKeys;
+  readonly #index: KeyIndex;
   readonly #events: ServiceEvent[] = [];
   readonly #expectedChanges: number;
   readonly #restoreMark: number;
@@ -63,12 +62,12 @@ export class StoreDraft {
    * The deletion that an earlier operation has left to steps, and the one that this operation leaves. At most
    * one exists.
    */
-  #awaited: PendingDeletion | null = null;
+  #awaited: PendingDeletion | null;
   #postponed: PendingDeletion | null = null;
   /** The revision before this operation's changes; 0 while the store keeps none. */
-  #baseRevision = 0;
-  #scanPosition: Uint8Array | null = NO_BYTES;
-  #history: ChangeHistory | null = null;
+  #baseRevision: number;
+  #movedTo: Uint8Array | null;
+  #history: ChangeHistory | null;
   /** Whether the header must be written even if the operation emits no event. */
   #hasNewHeader = false;
 
@@ -82,16 +81,17 @@ export class StoreDraft {
     this.#writes = new PendingWrites(entries, work);
     this.#invocation = invocation;
     this.#workBefore = this.#writes.work.units;
-    this.#index = new OrderedKeys(this.#writes, RecordKind.IndexNode);
-    this.leases = new Leases(this.#writes, restoreMark);
     this.#restoreMark = restoreMark;
-    this.#expectedChanges = expectedChanges;
     const header = readHeader(this.#writes, restoreMark);
-    if (header === null) return;
+    const openMap = mapsAt(header.movedTo);
+    this.#index = this.#writes.isSorted
+      ? new TreeIndex(this.#writes, openMap(RecordKind.KeyRevisions, this.#writes))
+      : new BuiltIndex(this.#writes, this.tree, header.scanPosition);
+    this.leases = new Leases(this.#writes, openMap, restoreMark);
     this.#baseRevision = header.revision;
     this.#awaited = header.deletion;
-    this.#expectedChanges += header.deletion?.remaining ?? 0;
-    this.#scanPosition = header.scanPosition;
+    this.#expectedChanges = expectedChanges + (header.deletion?.remaining ?? 0);
+    this.#movedTo = header.movedTo;
     this.#history = header.history;
   }
 
@@ -123,7 +123,17 @@ export class StoreDraft {
   }
 
   get isIndexed(): boolean {
-    return this.#scanPosition === null;
+    return this.#index.scanPosition === null;
+  }
+
+  /** Whether the keys are those of a sorted state tree, in which a count costs the same for any interval. */
+  get isSorted(): boolean {
+    return this.#writes.isSorted;
+  }
+
+  /** Whether {@link moveRecords} has work. */
+  get hasOldRecords(): boolean {
+    return this.isSorted && this.#movedTo !== null;
   }
 
   /** Null until the first request of etcd's API. */
@@ -154,7 +164,7 @@ export class StoreDraft {
 
   /** Turns on the history before the operation's first change. The index must be complete. */
   keepHistory(): void {
-    this.#history ??= ChangeHistory.begin(this.#writes, this.#baseRevision);
+    this.#history ??= ChangeHistory.begin(this.#writes, mapsAt(this.#movedTo), this.#baseRevision);
     this.#hasNewHeader = true;
   }
 
@@ -181,6 +191,14 @@ export class StoreDraft {
     this.#hasNewHeader = true;
     this.commit({ emit: () => undefined });
     return true;
+  }
+
+  /** Moves the next entries that feature level 9 has stored in nodes, and commits, on a draft without changes. */
+  moveRecords(): void {
+    const versions = this.#history?.chunks.indexRecords ?? this.#writes;
+    this.#movedTo = moveEntries((kind) => (kind === RecordKind.Version ? versions : this.#writes));
+    this.#hasNewHeader = true;
+    this.commit({ emit: () => undefined });
   }
 
   /** Throws {@link DeletionPending} while steps remove the keys of an earlier operation. */
@@ -213,8 +231,8 @@ export class StoreDraft {
   }
 
   extendIndex(): void {
-    if (this.#scanPosition === null) return;
-    this.#scanPosition = indexNextPages(this.tree, this.#index, this.#scanPosition);
+    if (this.isIndexed) return;
+    this.#index.extend?.();
     this.#hasNewHeader = true;
   }
 
@@ -231,8 +249,7 @@ export class StoreDraft {
     const value = this.value(key);
     if (value === undefined) return null;
     if (this.#baseRevision === 0) return { value, revisions: NO_REVISIONS, etcdRevisions: NO_REVISIONS };
-    const indexed = this.#index.get(key);
-    const entry = indexed && decodeIndexEntry(indexed);
+    const entry = this.#index.get(key);
     const revisions = entry?.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
     if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
     return { value, revisions, etcdRevisions: entry?.etcdRevisions ?? revisions };
@@ -241,27 +258,40 @@ export class StoreDraft {
   /**
    * Up to `count` keys of an interval, as views that are valid until `commit`. The index must be complete.
    */
-  list(interval: Interval, count: number, reverse = false): Indexed[] {
-    return this.#index.list(interval, count, reverse).map(({ key, value }) => {
-      const { revisions: own, etcdRevisions, copy, size } = decodeIndexEntry(value);
+  batch(interval: Interval, count: number, reverse = false): Batch<Indexed> {
+    const { keys: listed, isCut } = this.#index.list(interval, count, reverse);
+    const keys = listed.map(({ key, entry: { revisions: own, etcdRevisions, copy, size } }) => {
       const revisions = own ?? olderRevisions(this.#writes, this.#restoreMark);
       if (this.#awaited !== null && covers(this.#awaited, key, revisions.lease)) this.awaitDeletion();
       return { key, revisions, etcdRevisions: etcdRevisions ?? revisions, copy, size };
     });
+    return { keys, isCut };
   }
 
-  /** Copies of the first `count` stored keys of an interval, also of those that await their removal. */
-  keysOf(interval: Interval, count: number): Uint8Array[] {
-    return this.#index.list(interval, count).map(({ key }) => key.slice());
+  /** As {@link batch}, and continues after each cut when the caller has taken the keys before it. */
+  *list(interval: Interval, count: number, reverse = false): Generator<Indexed> {
+    for (let rest = interval, left = count; ;) {
+      const { keys, isCut } = this.batch(rest, left, reverse);
+      yield* keys;
+      if (!isCut) return;
+      rest = remainderOf(rest, (keys.at(-1) as Indexed).key, reverse);
+      left -= keys.length;
+    }
+  }
+
+  /** Copies of the first stored keys of an interval, also of those that await their removal. */
+  keysOf(interval: Interval, count: number): Batch<Uint8Array> {
+    const { keys, isCut } = this.#index.list(interval, count, false);
+    return { keys: keys.map(({ key }) => key.slice()), isCut };
   }
 
   /** The number of keys in an interval, or some number above `max`. */
-  count(interval: Interval, max: number): number {
+  count(interval: Interval, max: number = Number.POSITIVE_INFINITY): number {
     let count = 0;
-    for (const keys of this.#index.countByLeaf(interval)) {
+    for (const keys of this.#index.counts(interval)) {
       count += keys;
       if (count > max) break;
-      this.checkWork("delete in parts");
+      if (!this.isSorted) this.checkWork("delete in parts");
     }
     return count;
   }
@@ -310,8 +340,7 @@ export class StoreDraft {
   deleteUntilFull(keys: readonly Uint8Array[]): void {
     if (keys.length > 0) this.awaitDeletion();
     const leased = new Map<number, Uint8Array[]>();
-    this.#index.takeAll(keys, (key, bytes) => {
-      const entry = decodeIndexEntry(bytes);
+    this.#index.takeAll(keys, (key, entry) => {
       const value = entry.copy ?? present(this.#writes.get(key, true), "a value for each key of the index");
       const revisions = entry.revisions ?? olderRevisions(this.#writes, this.#restoreMark);
       if (revisions.lease !== 0 && !leased.has(revisions.lease)) leased.set(revisions.lease, []);
@@ -342,8 +371,9 @@ export class StoreDraft {
     if (this.#events.length > 0 || this.#hasNewHeader) {
       const deletion = this.#postponed ?? this.#awaited;
       const revision = this.revision - (deletion?.remaining ?? 0);
-      const scanPosition = this.#scanPosition;
-      writeHeader(this.#writes, { revision, deletion, scanPosition, history: this.#history });
+      const { scanPosition } = this.#index;
+      const movedTo = this.#movedTo;
+      writeHeader(this.#writes, { revision, deletion, scanPosition, history: this.#history, movedTo });
     }
     this.#writes.commit();
   }
@@ -376,7 +406,7 @@ export class StoreDraft {
       let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
       if (lease >= CHOSEN_BASE)
         etcdRevisions &&= { ...etcdRevisions, chosenLease: this.leases.get(lease).chosen };
-      this.#index.set(key, encodeIndexEntry(stored.value, stored.revisions, etcdRevisions));
+      this.#index.set(key, stored.value, stored.revisions, etcdRevisions);
     }
     const type = stored === null ? EventType.Delete : EventType.Put;
     this.#events.push(new FinalEvent(type, key, encodeChange({ revision: this.revision, stored })));

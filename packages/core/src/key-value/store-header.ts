@@ -3,18 +3,22 @@ import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";
 import { NO_BYTES } from "./bytes.ts";
 import { ChangeHistory } from "./history/change-history.ts";
+import { openMovingMap } from "./level-9/moving-maps.ts";
+import { type OpenMap, SortedRecords } from "./ordered-map.ts";
 import { DELETION_KEY, decodeDeletion, type PendingDeletion } from "./pending-deletion.ts";
 import { type PendingWrites, RecordKind, recordKey } from "./pending-writes.ts";
 
 /**
- * The key of the store's header, which holds the revision, and then the index's progress or the marks of the
- * history. It exists once revisions are kept.
+ * The key of the store's header, which holds the revision, the progress of the move of its ordered maps, and
+ * then the index's progress or the marks of the history. It exists once revisions are kept.
  */
 export const HEADER_KEY: Uint8Array = recordKey(RecordKind.Header);
 
 /** The flags of the header. */
 const IS_INDEXED = 1;
 const HAS_DELETION = 2;
+const IS_MOVING = 4;
+const HAS_MOVED = 8;
 
 interface StoreHeader {
   /** The number of the store's last event. */
@@ -23,12 +27,25 @@ interface StoreHeader {
   /** Where the scan for keys that the index lacks continues; null when the index is complete. */
   readonly scanPosition: Uint8Array | null;
   readonly history: ChangeHistory | null;
+  /** The key below which the ordered maps are records; null if they all are (level-9/moving-maps.ts). */
+  readonly movedTo: Uint8Array | null;
 }
 
-/** Null while the store keeps no revisions. After a restore, both revisions continue above `restoreMark`. */
-export function readHeader(writes: PendingWrites, restoreMark: number): StoreHeader | null {
+/** Opens the ordered maps of a store whose header has this `movedTo`. */
+export function mapsAt(movedTo: Uint8Array | null): OpenMap {
+  return (kind, records) =>
+    movedTo === null ? new SortedRecords(kind, records) : openMovingMap(kind, records, movedTo);
+}
+
+/**
+ * The revision is 0 while the store keeps none. After a restore, both revisions continue above `restoreMark`.
+ */
+export function readHeader(writes: PendingWrites, restoreMark: number): StoreHeader {
   const bytes = writes.get(HEADER_KEY);
-  if (bytes === undefined) return null;
+  if (bytes === undefined) {
+    const movedTo = writes.isSorted ? null : NO_BYTES;
+    return { revision: 0, deletion: null, scanPosition: NO_BYTES, history: null, movedTo };
+  }
   const input = new Reader(bytes);
   const stored = input.u48();
   const flags = input.u8();
@@ -36,20 +53,28 @@ export function readHeader(writes: PendingWrites, restoreMark: number): StoreHea
     (flags & HAS_DELETION) === 0
       ? null
       : decodeDeletion(present(writes.get(DELETION_KEY), "the pending deletion"));
+  const progress = (flags & IS_MOVING) === 0 ? NO_BYTES : input.bytes(input.remaining);
+  const movedTo = (flags & HAS_MOVED) === 0 ? progress : null;
   const scanPosition = (flags & IS_INDEXED) === 0 ? input.raw(input.remaining) : null;
-  const history = input.remaining === 0 ? null : ChangeHistory.read(writes, input);
+  const history = input.remaining === 0 ? null : ChangeHistory.read(writes, mapsAt(movedTo), input);
   // An import can have put the etcd revision ahead of the store's own, and a restore keeps that distance.
   if (stored < restoreMark) history?.skipPast(restoreMark + Math.max(0, history.revision - stored - 1));
-  return { revision: Math.max(stored, restoreMark), deletion, scanPosition, history };
+  return { revision: Math.max(stored, restoreMark), deletion, scanPosition, history, movedTo };
 }
 
 /** Writes the header and the history's new changes, but not the record of the deletion. */
 export function writeHeader(
   writes: PendingWrites,
-  { revision, deletion, scanPosition, history }: StoreHeader,
+  { revision, deletion, scanPosition, history, movedTo }: StoreHeader,
 ): void {
-  const flags = (scanPosition === null ? IS_INDEXED : 0) | (deletion === null ? 0 : HAS_DELETION);
+  const isMoving = movedTo !== null && movedTo.length > 0;
+  const flags =
+    (scanPosition === null ? IS_INDEXED : 0) |
+    (deletion === null ? 0 : HAS_DELETION) |
+    (isMoving ? IS_MOVING : 0) |
+    (movedTo === null ? HAS_MOVED : 0);
   const out = Writer.pooled(88).u48(revision).u8(flags);
+  if (isMoving) out.bytes(movedTo);
   history?.commit(out);
   writes.set(HEADER_KEY, out.raw(scanPosition ?? NO_BYTES).finish());
 }

@@ -54,6 +54,8 @@ export function storeTraits(service: Service): Partial<ServiceTraits> {
     unfinishedKey: DELETION_KEY,
   };
   const isImporting = (): boolean => service instanceof KeyValue && service.isImporting;
+  /** The generation of the tree in which no old record is left. Rounds ask after each entry. */
+  let movedGeneration = -1;
   return {
     clock: "lease",
     kindOf,
@@ -72,6 +74,12 @@ export function storeTraits(service: Service): Partial<ServiceTraits> {
     // A read emits an event when it makes the store keep revisions.
     countsLoneEvents: false,
     historyIn: (entries) => historyOf(new StoreDraft(entries, 0, {})),
+    oldRecordsIn(entries) {
+      if (entries.sorted?.() === undefined || entries.tree?.generation() === movedGeneration) return null;
+      const draft = new StoreDraft(entries, 0, {});
+      if (!draft.hasOldRecords) movedGeneration = draft.tree.generation();
+      return draft.hasOldRecords ? { step: () => draft.moveRecords() } : null;
+    },
     changesIn: (entries, context) =>
       isImporting() ? null : pastChangesOf(new StoreDraft(entries, 0, context)),
     earlyCommandOf: (scheduled, isRemoved) =>

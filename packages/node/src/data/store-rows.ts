@@ -36,7 +36,7 @@ export function storeRows(entries: Entries | null, asked: Asked): Rows<EntryRow>
     return scannedRows(draft, { ...asked, prefix: toHex(encodeUtf8(prefix)) });
   const all = intervalOfPrefix(encodeUtf8(prefix));
   const interval = after === undefined ? all : remainderOf(all, fromHex(after), reverse);
-  const keys = draft.list(interval, limit + 1, reverse).map(({ key }) => toHex(key));
+  const keys = Array.from(draft.list(interval, limit + 1, reverse), ({ key }) => toHex(key));
   return takeRows(keys, limit, (key) => rowOf(draft, key));
 }
 
@@ -62,7 +62,7 @@ export function valueInStore(entries: Entries, key: Uint8Array): Json | undefine
 
 function* indexedKeys(entries: Entries): Generator<Uint8Array> {
   for (let rest = intervalOfPrefix(new Uint8Array(0)); ;) {
-    const keys = new StoreDraft(entries, 0, {}).list(rest, DATA_LIMITS.rowsMax, false).map(({ key }) => key);
+    const { keys } = new StoreDraft(entries, 0, {}).keysOf(rest, DATA_LIMITS.rowsMax);
     const last = keys.at(-1);
     if (last === undefined) return;
     yield* keys;

@@ -2,7 +2,7 @@ import { MalformedOperation } from "../../service/interface/service.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { DecodeError, Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
-import { intervalOfPrefix, NO_BYTES, readChoice } from "../bytes.ts";
+import { ALL_KEYS, readChoice } from "../bytes.ts";
 import { RecordKind, recordKey } from "../pending-writes.ts";
 import { StoreRefusal } from "../refusal.ts";
 import type { RequestContext } from "../run-request.ts";
@@ -56,7 +56,7 @@ export function runImportStep(
   { phase, id, request }: ImportStep,
   context: RequestContext,
 ): Uint8Array {
-  context.rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
+  context.rights.checkInterval("write", ALL_KEYS);
   if (context.isQuery && (phase === "begin" || phase === "end"))
     throw new MalformedOperation("a question that would change the state");
   const record = entries.get(IMPORT_KEY);

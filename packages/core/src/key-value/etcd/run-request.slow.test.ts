@@ -178,8 +178,8 @@ test("puts that keep a large value are refused before a small request has copied
   expect(() => keep(100)).toThrow(/LIMIT_EXCEEDED: the puts of one transaction may keep 1835008 bytes/);
 });
 
-test("a count stops after the limit of visited keys", () => {
-  const store = new StoreInMemory();
+test("at level 9 a count stops after the limit of visited keys", () => {
+  const store = new StoreInMemory("level 9");
   for (let i = 0; i <= ETCD_LIMITS.visitedKeysMax; i += 1) store.apply(encodePut(`${100_000 + i}`, VALUE));
   while (ask(store, steps()).answer.type === "indexing");
   const results = [{ count: ETCD_LIMITS.visitedKeysMax, next: encodeUtf8("110000") }];

@@ -2,7 +2,7 @@ import { MalformedOperation } from "../../service/interface/service.ts";
 import type { Entries } from "../../state-tree/state-tree.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import type { Rights } from "../access.ts";
-import { intervalOfPrefix, NO_BYTES } from "../bytes.ts";
+import { ALL_KEYS } from "../bytes.ts";
 import { checkTransaction } from "../evaluator.ts";
 import type { ChangeHistory } from "../history/change-history.ts";
 import { atomically, type RequestContext } from "../run-request.ts";
@@ -55,8 +55,7 @@ function expectedChanges(request: EtcdRequest): number {
 function checkAccess(request: EtcdRequest, rights: Rights): void {
   if (request.type === "transaction") checkTransaction(request, rights);
   else if (request.type === "puts") for (const { key } of request.puts) rights.checkKey("write", key);
-  else if (request.type === "compact" || request.type === "skip")
-    rights.checkInterval("write", intervalOfPrefix(NO_BYTES));
+  else if (request.type === "compact" || request.type === "skip") rights.checkInterval("write", ALL_KEYS);
   else if ("keys" in request) rights.checkInterval("read", request.keys);
   rights.checkAny("read", "read the store's revision");
 }

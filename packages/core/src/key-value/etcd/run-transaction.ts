@@ -145,9 +145,7 @@ export class EtcdTransactionRun {
    * between writes. A result has room for one key to continue at, so a range among other steps begins anew.
    */
   #range(step: EtcdRange): KeysResult {
-    const { take, withValues } = step;
-    const found = this.#keysOf(step, this.#evaluator.reader, withValues === true ? take : 0);
-    const { count, entries, next } = this.#evaluator.list(found, take, withValues);
+    const { count, entries, next } = this.#list(step);
     const { revision } = this.#history;
     if (next === null) return { type: "range", revision, count, entries, next };
     const isAlone = this.#evaluator.steps.length === 1 && this.#request.compare.length === 0;
@@ -157,13 +155,29 @@ export class EtcdTransactionRun {
     if (!this.#withCuts) return page;
     return {
       ...page,
-      cuts: this.#cutsOf({ ...step, keys: { ...step.keys, start: next }, take: take - count }),
+      cuts: this.#cutsOf({ ...step, keys: { ...step.keys, start: next }, take: step.take - count }),
     };
   }
 
-  #keysOf({ keys, revision }: EtcdRange, reader: KeyReader, values = 0): Iterable<VisitedKey> {
-    const skipsDeleted =
-      this.#draft.deletion !== null && (revision === 0 || revision === this.#history.revision);
+  /** Lists the keys that a range takes, and counts the others without a visit where the tree can. */
+  #list(step: EtcdRange): Pick<KeysResult, "count" | "entries" | "next"> {
+    const { keys, take, withValues } = step;
+    const { reader } = this.#evaluator;
+    const values = withValues === true ? take : 0;
+    if (!this.#draft.isSorted || this.#draft.deletion !== null || !this.#isOfNewest(step))
+      return this.#evaluator.list(this.#keysOf(step, reader, values), take, withValues);
+    const listed = this.#evaluator.list(reader.newestKeys(keys, values, take), take, withValues);
+    if (listed.next !== null || listed.count < take) return listed;
+    return { ...listed, count: this.#draft.count(keys) };
+  }
+
+  #isOfNewest({ revision }: EtcdRange): boolean {
+    return revision === 0 || revision === this.#history.revision;
+  }
+
+  #keysOf(step: EtcdRange, reader: KeyReader, values = 0): Iterable<VisitedKey> {
+    const { keys, revision } = step;
+    const skipsDeleted = this.#draft.deletion !== null && this.#isOfNewest(step);
     return skipsDeleted ? this.#undeletedKeys(reader, keys) : reader.keysAt(keys, revision, values);
   }
 

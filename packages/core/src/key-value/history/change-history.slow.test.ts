@@ -1,4 +1,4 @@
-import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
+import { STAGES, type Stage, StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { testSeeds } from "@destiny/testkit/test-scope";
 import { expect, test } from "vitest";
 import { present } from "../../kernel/invariant.ts";
@@ -86,14 +86,15 @@ function show(stored: Stored | null | undefined): string {
 
 /** A store beside a copy of all keys for each revision, and a list of all changes. */
 class Comparison {
-  store = new StoreInMemory();
+  readonly store: StoreInMemory;
   readonly #random: Random;
   readonly #copies = new Map([[1, new Map<string, Stored>()]]);
   readonly #changes: { revision: number; key: string; text: string }[] = [];
   #revision = 1;
   #compacted = 1;
 
-  constructor(seed: number) {
+  constructor(seed: number, stage: Stage) {
+    this.store = new StoreInMemory(stage);
     this.#random = new Random(seed);
   }
 
@@ -152,13 +153,6 @@ class Comparison {
     ask(this.store, steps(range(ALL, this.#compacted - 1)), "failed");
   }
 
-  /** Continues with a new store that has only the entries of the old one. */
-  snapshot(): void {
-    const { tree, restoreMark } = this.store;
-    this.store = Object.assign(new StoreInMemory(), { restoreMark });
-    for (const { key, value } of tree.entries()) this.store.tree.put(key, value);
-  }
-
   restore(): void {
     this.store.restoreMark = 100_000;
     this.#copies.set(100_001, new Map(this.#copies.get(this.#revision)));
@@ -200,19 +194,20 @@ class Comparison {
   }
 }
 
-test.each(testSeeds([1, 2]))(
-  "old reads and watches agree with a model across compactions, snapshots and a restore (seed %i)",
-  (seed) => {
-    const pair = new Comparison(seed);
+test.each(STAGES.flatMap((stage, index) => testSeeds([index + 1]).map((seed) => [stage, seed] as const)))(
+  "old reads and watches agree with a model across compactions, restarts and a restore (%s, seed %i)",
+  (stage, seed) => {
+    const pair = new Comparison(seed, stage);
     for (let round = 0; round < 14; round += 1) {
       if (round === 11) pair.restore();
       for (let i = 0; i < 25; i += 1) {
         if (i % 8 === 0) pair.watch();
         pair.read();
         pair.write();
+        if (round > 4 && i % 12 === 0) pair.store.upgrade();
       }
       if (round % 3 === 1) pair.compact();
-      pair.snapshot();
+      pair.store.restart();
     }
   },
 );
@@ -260,11 +255,15 @@ test("a compacted revision serves a page until it is freed, with its index and d
   for (let i = 0; i < 150; i += 1)
     lastOf(store, steps(put(`${i}`, new Uint8Array(4_000)), remove(only(`${i - 1}`))));
   lastOf(store, steps(put("last")));
-  const kinds: unknown[] = [RecordKind.HistoryChunk, RecordKind.VersionNode, RecordKind.ChunkDirectory];
+  const kinds: unknown[] = [RecordKind.HistoryChunk, RecordKind.Version, RecordKind.ChunkDirectory];
   const measured = (): number =>
     [...store.tree.entries()]
       .filter(({ key }) => key[1] === 0xff && kinds.includes(key[2]))
-      .reduce((sum, { key, value }) => sum + 6 + key.length + value.length, 0);
+      .reduce(
+        (sum, { key, value }) =>
+          sum + (key[2] === RecordKind.ChunkDirectory ? 6 : 4) + key.length + value.length,
+        0,
+      );
   expect(draftOf(store).history?.countedBytes).toBe(measured());
   ask(store, { type: "compact", revision: 152 }, "done");
   trim(store, RETENTION_LIMITS.compactedBytesKept);

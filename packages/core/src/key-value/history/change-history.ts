@@ -2,6 +2,7 @@ import type { Retention } from "../../service/interface/service-traits.ts";
 import type { WorkMeter } from "../../service/values/work.ts";
 import type { Reader } from "../../wire/reader.ts";
 import type { Writer } from "../../wire/writer.ts";
+import type { OpenMap } from "../ordered-map.ts";
 import type { PendingWrites } from "../pending-writes.ts";
 import type { Stored } from "../results.ts";
 import { HistoryChunks } from "./history-chunks.ts";
@@ -29,8 +30,8 @@ export class ChangeHistory {
   #pending: PastChange[] = [];
   #readsCompacted = false;
 
-  private constructor(writes: PendingWrites, marks: Marks) {
-    this.chunks = new HistoryChunks(writes, marks);
+  private constructor(writes: PendingWrites, openMap: OpenMap, marks: Marks) {
+    this.chunks = new HistoryChunks(writes, openMap, marks);
     this.work = writes.work;
     this.#marks = marks;
   }
@@ -39,14 +40,14 @@ export class ChangeHistory {
    * Begins the history of a store at its own revision. If keys have changed before, the history begins at an
    * unused revision.
    */
-  static begin(writes: PendingWrites, storeRevision: number): ChangeHistory {
+  static begin(writes: PendingWrites, openMap: OpenMap, storeRevision: number): ChangeHistory {
     const [revision, compacted] = storeRevision === 1 ? [1, 0] : [storeRevision + 1, storeRevision + 1];
-    return new ChangeHistory(writes, firstMarks(revision, compacted));
+    return new ChangeHistory(writes, openMap, firstMarks(revision, compacted));
   }
 
   /** Reads what `commit` has written into the header. */
-  static read(writes: PendingWrites, input: Reader): ChangeHistory {
-    return new ChangeHistory(writes, readMarks(input));
+  static read(writes: PendingWrites, openMap: OpenMap, input: Reader): ChangeHistory {
+    return new ChangeHistory(writes, openMap, readMarks(input));
   }
 
   /** The etcd revision, including the changes that the running operation has made so far. */

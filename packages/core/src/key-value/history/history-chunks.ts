@@ -1,10 +1,10 @@
 import { invariant, present } from "../../kernel/invariant.ts";
 import { WORK } from "../../service/values/work.ts";
-import { HEAD_BYTES } from "../../state-tree/level-9/page-bytes.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { contains, type Interval, NO_BYTES } from "../bytes.ts";
-import { type PendingWrites, RecordKind, recordKey } from "../pending-writes.ts";
+import type { OpenMap } from "../ordered-map.ts";
+import { type PendingWrites, RecordKind, type Records, recordKey } from "../pending-writes.ts";
 import type { Marks } from "./history-marks.ts";
 import {
   bytesMaxOf,
@@ -38,8 +38,8 @@ const INDEXED_VERSIONS = 16;
 /** One record of the directory has the first positions of this many chunks. */
 const DIRECTORY_CHUNKS = 128;
 const POSITION_BYTES = 12;
-/** An entry's size in the state tree, apart from its key and value. The tree's keys have one more byte. */
-const ENTRY_BYTES = HEAD_BYTES + 1;
+/** An entry's size in the state tree, apart from its key and value. */
+const ENTRY_BYTES = { hashed: 7, sorted: 5 } as const;
 const CHUNK_KEY_BYTES = 8;
 const SKIPPED_CHANGES_PER_UNIT = 8;
 
@@ -49,30 +49,39 @@ const SKIPPED_CHANGES_PER_UNIT = 8;
  */
 export class HistoryChunks {
   readonly #writes: PendingWrites;
+  readonly #openMap: OpenMap;
   readonly #marks: Marks;
   #versions: VersionIndex | undefined;
   #firsts: Map<number, Position> | undefined;
 
-  constructor(writes: PendingWrites, marks: Marks) {
+  constructor(writes: PendingWrites, openMap: OpenMap, marks: Marks) {
+    this.#openMap = openMap;
     this.#writes = writes;
     this.#marks = marks;
   }
 
   get versions(): VersionIndex {
-    this.#versions ??= new VersionIndex({
+    this.#versions ??= new VersionIndex(this.#openMap(RecordKind.Version, this.indexRecords));
+    return this.#versions;
+  }
+
+  /** The records whose size counts as that of the history's index. */
+  get indexRecords(): Records {
+    return {
       work: this.#writes.work,
       get: (key) => this.#writes.get(key),
-      set: (key, value) => this.#setIndexRecord(key, value),
-    });
-    return this.#versions;
+      set: (key, value, units) => this.#setIndexRecord(key, value, units),
+      walk: (interval, reverse) => this.#writes.walk(interval, reverse),
+    };
   }
 
   /** What the history takes in the state tree. */
   get storedBytes(): number {
     const { bytes, indexBytes, firstChunk, lastChunk } = this.#marks;
+    const entryBytes = this.#writes.isSorted ? ENTRY_BYTES.sorted : ENTRY_BYTES.hashed;
     return bytes === 0
       ? 0
-      : bytes + indexBytes + (lastChunk - firstChunk + 1) * (ENTRY_BYTES + CHUNK_KEY_BYTES);
+      : bytes + indexBytes + (lastChunk - firstChunk + 1) * (entryBytes + CHUNK_KEY_BYTES);
   }
 
   /**
@@ -226,11 +235,13 @@ export class HistoryChunks {
     return true;
   }
 
-  #setIndexRecord(key: Uint8Array, value: Uint8Array | undefined): void {
+  #setIndexRecord(key: Uint8Array, value: Uint8Array | undefined, units?: number): void {
     const former = this.#writes.get(key);
-    if (former !== undefined) this.#marks.indexBytes -= ENTRY_BYTES + key.length + former.length;
-    if (value !== undefined) this.#marks.indexBytes += ENTRY_BYTES + key.length + value.length;
-    this.#writes.set(key, value);
+    // A record must leave the count with the size with which it has entered, perhaps at feature level 9.
+    const bytes = key.length + (key[1] === RecordKind.Version ? ENTRY_BYTES.sorted : ENTRY_BYTES.hashed);
+    if (former !== undefined) this.#marks.indexBytes -= bytes + former.length;
+    if (value !== undefined) this.#marks.indexBytes += bytes + value.length;
+    this.#writes.set(key, value, units);
   }
 
   /** The last chunk that begins with an unwanted change, or else the first chunk. */

@@ -4,8 +4,7 @@ import type { Entry } from "../../state-tree/entries.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { Interval } from "../bytes.ts";
-import { OrderedKeys } from "../ordered-keys.ts";
-import { RecordKind, type Records } from "../pending-writes.ts";
+import type { OrderedMap } from "../ordered-map.ts";
 import type { PastChange, Position } from "./history-records.ts";
 
 /** An entry's key ends with a zero, the revision and the number. */
@@ -29,11 +28,11 @@ export interface IndexedKey {
  * (docs/adr/etcd.md).
  */
 export class VersionIndex {
-  readonly #tree: OrderedKeys;
+  readonly #tree: OrderedMap;
   readonly #added: Entry[] = [];
 
-  constructor(records: Records) {
-    this.#tree = new OrderedKeys(records, RecordKind.VersionNode);
+  constructor(tree: OrderedMap) {
+    this.#tree = tree;
   }
 
   /** Notes a change, which enters the index at {@link flush}. */

@@ -86,16 +86,20 @@ function uploadExpiry({ attachments, time }: TaskParts): RoundTask<unknown> {
   };
 }
 
-/** Moves the entries that feature level 9 has stored into the tree of level 10 (docs/adr/state.md). */
+/**
+ * Moves the entries that feature level 9 has stored into the tree of level 10 (docs/adr/state.md), and then the
+ * store's index (docs/adr/etcd.md).
+ */
 function dataMove({ epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
-  const hasWork = (): boolean => !epoch.hasEnded && quota.sizes.move !== undefined;
+  const pending = () => (epoch.hasEnded ? null : (quota.sizes.move ?? quota.sizes.oldRecords()));
   return {
-    hasWork,
+    hasWork: () => pending() !== null,
     due: "paced",
     after: Ending.Round,
     step() {
-      if (!hasWork()) return;
-      quota.sizes.move?.step();
+      const move = pending();
+      if (move === null) return;
+      move.step();
       onStep();
     },
   };

@@ -100,6 +100,8 @@ export interface ServiceTraits {
   readonly countsLoneEvents: boolean;
   /** Null if the service keeps no history yet. */
   historyIn?(entries: Entries): KeptHistory | null;
+  /** Null unless records of feature level 9 can be moved now. A step moves a bounded number of them. */
+  oldRecordsIn?(entries: Entries): { step(): void } | null;
   /** Null while the service has no history that clients may read. */
   changesIn?(entries: Entries, context: Pick<Invocation, "restoreMark" | "work">): PastChanges | null;
   /** Whether a repeat of the command under its idempotency key executes again. */

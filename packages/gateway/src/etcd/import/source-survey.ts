@@ -1,5 +1,4 @@
 import { errorText } from "@destiny/core/kernel/thrown";
-import { COPIED_BYTES_MAX } from "@destiny/core/key-value/index-entry";
 import { LEASE_LIMITS } from "@destiny/core/key-value/limits";
 import { HEAD_BYTES } from "@destiny/core/state-tree/level-9/page-bytes";
 import type { Int64, PutRequest } from "../messages.ts";
@@ -7,7 +6,7 @@ import { putOf } from "../store-steps.ts";
 import type { EtcdSource, SourceEntry } from "./etcd-source.ts";
 
 const SHOWN_KEY_BYTES = 200;
-/** An entry of the ordered index has at least this size, beside its key and its copy of the value. */
+/** The record of a key's revisions has at least this size, beside the key. */
 const INDEX_ENTRY_BYTES = 37;
 
 /** What one revision of etcd holds. */
@@ -64,8 +63,7 @@ export class SourceSurvey {
     const bytes = HEAD_BYTES + 1 + key.length + value.length;
     this.keys += 1;
     this.ownedBytes += bytes;
-    this.storedBytes +=
-      bytes + INDEX_ENTRY_BYTES + key.length + (value.length <= COPIED_BYTES_MAX ? value.length : 0);
+    this.storedBytes += bytes + INDEX_ENTRY_BYTES + key.length;
     if (id.toNumber() === 0) this.keysWithoutLease += 1;
     else this.#attach(id, key.length);
   }

@@ -108,6 +108,12 @@ export class StateSizes {
     return Math.max(0, this.serviceBytes - (history?.storedBytes ?? 0));
   }
 
+  /** The service's records of feature level 9 that can move now. A service without events has none. */
+  oldRecords(): { step(): void } | null {
+    const { events, traits } = this.#options;
+    return events.count === 0 ? null : (traits.oldRecordsIn?.(this.serviceEntries) ?? null);
+  }
+
   countedBytes(withHistory: boolean): number {
     const history = this.history();
     if (!history) return this.serviceBytes + this.attachedBytes;

@@ -1,4 +1,5 @@
 import type { PagedState } from "../../../service/interface/service.ts";
+import { SERVICE_PART } from "../../../service/storage/entries.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import type { ORDERED_PART } from "../../../state-tree/tree-content.ts";
 import { writeClient } from "../../../wire/clients/client-id.ts";
@@ -15,7 +16,7 @@ export const Part = {
   /** Pages of a service whose state comes in pages. */
   Pages: 3,
   /** Entries of a service whose state is a map. */
-  Map: 4,
+  Map: SERVICE_PART as typeof SERVICE_PART,
   /** The agreed time, the requests that wait for it, and scheduled commands. */
   Time: 5,
   /** The events that commands have emitted. */

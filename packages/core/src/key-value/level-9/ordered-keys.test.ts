@@ -1,11 +1,11 @@
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { Entry } from "../state-tree/entries.ts";
-import { decodeUtf8, encodeUtf8 } from "../wire/utf8.ts";
-import { intervalOf, intervalOfPrefix, NO_BYTES } from "./bytes.ts";
+import type { Entry } from "../../state-tree/entries.ts";
+import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
+import { intervalOf, intervalOfPrefix, NO_BYTES } from "../bytes.ts";
+import { PendingWrites, RecordKind } from "../pending-writes.ts";
 import { OrderedKeys } from "./ordered-keys.ts";
-import { PendingWrites, RecordKind } from "./pending-writes.ts";
 
 /** Long keys make a tree of several levels from few keys. */
 const keyOf = (n: number): string =>

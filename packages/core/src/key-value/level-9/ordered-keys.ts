@@ -1,7 +1,7 @@
-import { compareBytes } from "../kernel/bytes.ts";
-import { invariant, present } from "../kernel/invariant.ts";
-import { WORK } from "../service/values/work.ts";
-import type { Entry } from "../state-tree/entries.ts";
+import { compareBytes } from "../../kernel/bytes.ts";
+import { invariant, present } from "../../kernel/invariant.ts";
+import { WORK } from "../../service/values/work.ts";
+import type { Entry } from "../../state-tree/entries.ts";
 import {
   compareKey,
   EMPTY_PAGE,
@@ -13,11 +13,12 @@ import {
   startOfValue,
   valueAt,
   withEntry,
-} from "../state-tree/level-9/page-bytes.ts";
-import { Reader } from "../wire/reader.ts";
-import { Writer } from "../wire/writer.ts";
-import { type Interval, NO_BYTES } from "./bytes.ts";
-import { type RecordKind, type Records, recordKey } from "./pending-writes.ts";
+} from "../../state-tree/level-9/page-bytes.ts";
+import { Reader } from "../../wire/reader.ts";
+import { Writer } from "../../wire/writer.ts";
+import { type Interval, NO_BYTES } from "../bytes.ts";
+import type { OrderedMap } from "../ordered-map.ts";
+import { type RecordKind, type Records, recordKey } from "../pending-writes.ts";
 
 /**
  * A node is split when it exceeds this size. A node of this size still fits into a page of the state tree.
@@ -54,7 +55,7 @@ interface Visit {
  * first child also holds all lower keys, so its first key is empty. A node is removed when it is empty, and
  * never merged.
  */
-export class OrderedKeys {
+export class OrderedKeys implements OrderedMap {
   readonly #writes: Records;
   readonly #recordKind: RecordKind;
   #cachedHeader: TreeHeader | undefined;
@@ -149,6 +150,11 @@ export class OrderedKeys {
     else
       for (const { value } of entriesWithin(node, interval, false))
         yield* this.countByLeaf(interval, value, height - 1);
+  }
+
+  /** Deletes the last record of a tree without entries. */
+  erase(): void {
+    this.#writes.set(recordKey(this.#recordKind), undefined);
   }
 
   /** The nodes from the root to the leaf that has the key or would get it. */
