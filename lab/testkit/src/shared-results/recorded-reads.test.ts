@@ -8,7 +8,6 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Transaction } from "@destiny/core/service/plain-state/transaction";
 import { CollectionMap } from "@destiny/core/service/storage/collection-map";
-import { OpenValues } from "@destiny/core/service/collections/level-9/open-values";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { expect, test } from "vitest";
 import type { Free } from "./plain-programs.ts";
@@ -139,7 +138,7 @@ test.each<[string, (changes: CollectionChanges) => unknown]>([
 ])("an accessor of collections that %s without a record notices a write", (_, accessor) => {
   const changes = new CollectionChanges(new CollectionMap());
   const isEndedBy = recorded((observer) => accessor(Object.assign(changes, { observer })));
-  expect(isEndedBy(() => changes.change(() => changes.set("#:a1", "1"), new OpenValues(true)))).toBe(true);
+  expect(isEndedBy(() => changes.change(() => changes.set("#:a1", "1"), true))).toBe(true);
 });
 
 test("a query that reads the replica's own data shows what a write does to that", () => {

@@ -16,9 +16,9 @@ export const COLLECTION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "collections-old-row-stays": {
     title: "keeps an entry's old row in an index when its index key changes",
     source: "docs/collections.md",
-    file: "packages/core/src/service/collections/table.ts",
-    find: "if (from !== undefined) rows.remove",
-    replace: "if (from !== undefined && to === undefined) rows.remove",
+    file: "packages/core/src/service/collections/open/row-table.ts",
+    find: "if (hasMoved && before !== undefined)",
+    replace: "if (after === undefined && before !== undefined)",
     test,
   },
   "collections-refused-writes-stay": {

@@ -30,9 +30,9 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
   "ordered-row-keeps-amounts": {
     title: "leaves the old amounts in a row whose index key stays",
     ...SIMULATED,
-    file: `${COLLECTIONS}/table.ts`,
-    find: "if (from === to && !hasOtherAmounts) return;",
-    replace: "if (from === to) return;",
+    file: `${COLLECTIONS}/open/row-table.ts`,
+    find: "if (!hasMoved && areSameBytes(from.amounts, to.amounts)) return;",
+    replace: "if (!hasMoved) return;",
   },
   "ordered-duplicate-taken": {
     title: "lets two entries have one key in a unique index",
@@ -50,9 +50,8 @@ export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
   "ordered-writes-unsorted": {
     title: "lets the order of a command's writes shape the tree",
     ...testedBy("an edit that reorders"),
-    file: `${COLLECTIONS}/collection-changes.ts`,
-    find: "[...changes.keys()].sort()",
-    replace: "changes.keys()",
+    file: `${COLLECTIONS}/open/open-changes.ts`,
+    find: "if (entries.length > 1) sort.call(entries, compareRanges);",
   },
   "ordered-writes-not-undone": {
     title: "keeps the ordered tree's writes out of the quota's journal",

@@ -37,14 +37,13 @@ export const RECORDED_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "recorded-amounts-unwritten": {
     title: "does not tell the readers of a sum that an entry has other amounts",
     ...COLLECTIONS,
-    file: `${SERVICE}/collections/ordered-keys.ts`,
-    find: "this.#changes.observer?.wroteKey(this.prefix, key);",
-    replace: "if (added !== 0) this.#changes.observer?.wroteKey(this.prefix, key);",
+    file: `${SERVICE}/collections/open/open-changes.ts`,
+    find: " || !areSameBytes(amountsOf(row), amountsOf(before))",
   },
   "recorded-range-ends-early": {
     title: "ends the record of a range at its last key, although the reader has reached the range's end",
     ...COLLECTIONS,
-    file: `${SERVICE}/collections/ordered-keys.ts`,
+    file: `${SERVICE}/collections/open/key-space.ts`,
     find: "if (seen !== undefined) Object.assign(seen, { from, to });",
   },
   "recorded-catalog-unread": {

@@ -1,4 +1,4 @@
-// A layout has the names of a value's members, so that a binary row needs only the values (docs/adr/state.md).
+// A layout has the names of a value's members, so that a binary row needs only the values (docs/adr/collections.md).
 import { DecodeError } from "../../../wire/reader.ts";
 
 /**
