@@ -272,7 +272,7 @@ export class HotNodes {
     invariant(node.id === 0, "a node is saved once");
     node.id = this.#nextId;
     this.#nextId += 1;
-    this.#store.write(node.id, record, node instanceof Page ? node.former : 0);
+    this.#store.write(node.id, record);
   }
 
   #addToCache(node: Node): void {

@@ -33,8 +33,8 @@ export interface NodeStore {
   readonly isWaitingForDisk?: boolean;
   /** Hints that these nodes will be read next. */
   prefetch?(ids: readonly number[]): void;
-  /** Writes a copy of a node. `former` is the id of a similar page, which may have been deleted since. */
-  write(id: number, bytes: Uint8Array, former?: number): void;
+  /** Writes a copy of a node. */
+  write(id: number, bytes: Uint8Array): void;
   /**
    * Computes the digests of pages, perhaps on other threads, and calls `done` at once or in a later turn. The pages
    * may change when this method has returned. `done` must do nothing but keep the digests.

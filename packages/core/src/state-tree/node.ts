@@ -37,12 +37,6 @@ export abstract class Page {
   digest: Digest | null = null;
   /** The page's id in the node store; 0 until the page is written. */
   id = 0;
-  /**
-   * Id of a page on disk that differs from this page by one change, so that the store can write only the
-   * difference; otherwise 0. After more changes, computing the difference costs more than the smaller write
-   * saves.
-   */
-  former = 0;
   /** Whether the page was read recently, which protects it from eviction. */
   isUsed = false;
 

@@ -59,7 +59,8 @@ export class PageMemory {
     else {
       this.release(page);
       page.length = length;
-      attach(page, bytes);
+      // The `slice` of a `Buffer` would make no copy.
+      attach(page, new Uint8Array(bytes.buffer, bytes.byteOffset, length));
       this.#usedBytes += spaceOf(page);
     }
   }
@@ -137,8 +138,7 @@ export class PageMemory {
 
 /** A brief view of a page that is in memory. */
 export function viewOf({ bytes, offset, length }: Framed): Uint8Array {
-  const { buffer, byteOffset } = bytes as Uint8Array;
-  return new Uint8Array(buffer, byteOffset + offset, length);
+  return (bytes as Uint8Array).subarray(offset, offset + length);
 }
 
 /** The memory that a page's bytes take. */

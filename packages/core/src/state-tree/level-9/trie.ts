@@ -62,7 +62,7 @@ export class Trie implements TreeContent {
     if (root !== undefined) this.#measureParts();
     else
       for (const cell of [0, CELLS / 2])
-        this.#storeSplitting(this.#root, cell, { depth: 1, bytes: pageBytes.EMPTY_PAGE, former: 0 });
+        this.#storeSplitting(this.#root, cell, { depth: 1, bytes: pageBytes.EMPTY_PAGE });
   }
 
   get root(): TrieBranch {
@@ -134,18 +134,17 @@ export class Trie implements TreeContent {
     if (this.#overwrite(page, bytes, found, value)) return found >= 0;
     discardDrafts();
     const isOwn = page.owner === this.#changes.owner;
-    const former = isOwn ? 0 : page.id || page.former;
     if (found < 0 && value !== null && pageBytes.staysApart(bytes, value)) {
       const added = pageBytes.changed(pageBytes.EMPTY_PAGE, ~pageBytes.FIRST, { key, value });
       (this.#partBytes[partOf(key)] as number) += added.length - pageBytes.FIRST;
-      const part = { depth: page.depth, bytes: isOwn ? bytes : bytes.slice(), former };
+      const part = { depth: page.depth, bytes: isOwn ? bytes : bytes.slice() };
       this.#replace(pathOf(key, digest), page, part, added);
       return false;
     }
     const target = isOwn || page.room === 0 ? spot : this.#makeWritable(key, digest, spot);
     const before = target === spot ? bytes : viewOf(target.page);
     const next = pageBytes.changed(before, found, value && { key, value }, target.page.room);
-    this.#store(key, digest, target, { depth: page.depth, bytes: next, former });
+    this.#store(key, digest, target, { depth: page.depth, bytes: next });
     return found >= 0;
   }
 
@@ -167,10 +166,8 @@ export class Trie implements TreeContent {
     const first = firstCellOf(branch, cell, depth);
     if (page.owner !== this.#changes.owner || (growth < 0 && mayMerge(branch, first, depth, bytes.length)))
       this.#replace(pathOf(key, digest), page, part);
-    else if (fits(bytes)) {
-      this.#changes.setBytes(page, bytes);
-      page.former = part.former;
-    } else {
+    else if (fits(bytes)) this.#changes.setBytes(page, bytes);
+    else {
       this.#changes.release(page);
       this.#storeSplitting(branch, first, part);
     }
@@ -216,7 +213,6 @@ export class Trie implements TreeContent {
     if (pageBytes.endOf(bytes, at) - start !== value.length) return false;
     if (page.owner !== this.#changes.owner) return pageBytes.hasBytesAt(bytes, start, value);
     bytes.set(value, start);
-    page.former = 0;
     return true;
   }
 
@@ -289,7 +285,7 @@ export class Trie implements TreeContent {
     for (let { depth } = page; depth < BRANCH_BITS; depth += 1) {
       const [bytes, nearer] = pageBytes.divide(rest, (key) => this.#bitOf(key, depth) === (cell & 1));
       const span = spanOf(0, depth + 1);
-      this.#storeSplitting(this.#root, (cell ^ span) & -span, { depth: depth + 1, bytes, former: 0 });
+      this.#storeSplitting(this.#root, (cell ^ span) & -span, { depth: depth + 1, bytes });
       rest = nearer;
     }
     invariant(rest.length === pageBytes.FIRST, "no hashed entry in the cell of another tree");
@@ -301,11 +297,11 @@ export class Trie implements TreeContent {
    * `added` is a page with one more entry, which fits together with none of the others.
    */
   #storeSplitting(branch: TrieBranch, cell: number, part: PageContent, added?: Uint8Array): void {
-    const { depth, bytes, former } = part;
+    const { depth, bytes } = part;
     if (added === undefined || added.length === pageBytes.FIRST) {
       if (fits(bytes)) return place(branch.cells as TrieNode[], branch.depth, cell, this.#page(part));
     } else if (bytes.length === pageBytes.FIRST)
-      return this.#storeSplitting(branch, cell, { depth, bytes: added, former });
+      return this.#storeSplitting(branch, cell, { depth, bytes: added });
     const isFull = depth === branch.depth + BRANCH_BITS;
     const parent = isFull ? this.#branch(depth) : branch;
     if (isFull) (branch.cells as TrieNode[])[cell] = parent;
@@ -314,14 +310,13 @@ export class Trie implements TreeContent {
     const [zeros, ones] = pageBytes.divide(bytes, isSecond);
     const halves = added && pageBytes.divide(added, isSecond);
     const second = first + spanOf(parent.depth, depth + 1);
-    this.#storeSplitting(parent, first, { depth: depth + 1, bytes: zeros, former }, halves?.[0]);
-    this.#storeSplitting(parent, second, { depth: depth + 1, bytes: ones, former }, halves?.[1]);
+    this.#storeSplitting(parent, first, { depth: depth + 1, bytes: zeros }, halves?.[0]);
+    this.#storeSplitting(parent, second, { depth: depth + 1, bytes: ones }, halves?.[1]);
   }
 
   /** Stores a page, after merging it with its sibling repeatedly while the result fits into one page. */
   #storeMerging(trail: readonly TrieBranch[], path: Digest, part: PageContent): void {
     let { depth, bytes } = part;
-    const { former } = part;
     let level = trail.length - 1;
     for (; depth > 1; depth -= 1) {
       if (depth === (trail[level] as TrieBranch).depth) level -= 1;
@@ -337,12 +332,11 @@ export class Trie implements TreeContent {
     }
     const branch = trail[level] as TrieBranch;
     const cell = firstCellOf(branch, cellOf(path, branch.depth), depth);
-    place(branch.cells as TrieNode[], branch.depth, cell, this.#page({ depth, bytes, former }));
+    place(branch.cells as TrieNode[], branch.depth, cell, this.#page({ depth, bytes }));
   }
 
-  #page({ depth, bytes, former }: PageContent): TriePage {
+  #page({ depth, bytes }: PageContent): TriePage {
     const page = new TriePage(depth, 0, this.#changes.owner);
-    page.former = former;
     this.#changes.setBytes(page, bytes);
     return page;
   }
@@ -359,8 +353,6 @@ type Spot = { readonly branch: TrieBranch; readonly cell: number; readonly page:
 interface PageContent {
   readonly depth: number;
   readonly bytes: Uint8Array;
-  /** See {@link Page.former}. */
-  readonly former: number;
 }
 
 /** The first of the cells that a page of this depth occupies, given any of them. */

@@ -27,7 +27,7 @@ function addHeaders({ memory, ids, starts, lengths }: NodesToWrite): void {
   const headers = new DataView(memory.buffer);
   for (const [index, id] of ids.entries()) {
     const start = starts[index] as number;
-    const bytes = new Uint8Array(memory.buffer, start + HEAD_BYTES, lengths[index]);
+    const bytes = memory.subarray(start + HEAD_BYTES, start + HEAD_BYTES + (lengths[index] as number));
     headers.setUint32(start, bytes.length, true);
     headers.setUint32(start + 4, checksumOf(id, bytes), true);
   }
