@@ -266,6 +266,13 @@ static napi_value release_file_pages(napi_env env, napi_callback_info info) {
   return napi_create_double(env, bytes, &covered) == napi_ok ? covered : NULL;
 }
 
+static napi_value discard_memory(napi_env env, napi_callback_info info) {
+  struct bytes a[ARGUMENTS_MAX] = {{0}};
+  napi_value done;
+  if (!read_arguments(env, info, a, 1)) return NULL;
+  return napi_get_boolean(env, memory_discard(a[0].data, a[0].length), &done) == napi_ok ? done : NULL;
+}
+
 static napi_value set_stack_size(napi_env env, napi_callback_info info) {
   napi_value given, done;
   uint32_t kib;
@@ -353,6 +360,7 @@ NAPI_MODULE_INIT() {
       {"hasStopSignal", NULL, has_stop_signal, NULL, NULL, NULL, napi_enumerable, NULL},
       {"setStackSize", NULL, set_stack_size, NULL, NULL, NULL, napi_enumerable, NULL},
       {"exitFailed", NULL, exit_failed, NULL, NULL, NULL, napi_enumerable, NULL},
+      {"discardMemory", NULL, discard_memory, NULL, NULL, NULL, napi_enumerable, NULL},
       {"prefetchFilePages", NULL, prefetch_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
       {"releaseFilePages", NULL, release_file_pages, NULL, NULL, NULL, napi_enumerable, NULL},
   };

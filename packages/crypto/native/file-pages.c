@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 size_t file_pages_release(const char *path, size_t length) {
   char line[4608];
@@ -31,6 +32,13 @@ void file_pages_prefetch(int fd, int64_t offset, int64_t length) {
   /* An error comes up again when the range is read. */
   (void)posix_fadvise(fd, (off_t)offset, (off_t)length, POSIX_FADV_WILLNEED);
 }
+
+bool memory_discard(uint8_t *bytes, size_t length) {
+  uintptr_t page = (uintptr_t)sysconf(_SC_PAGESIZE);
+  uintptr_t start = ((uintptr_t)bytes + page - 1) / page * page;
+  uintptr_t end = ((uintptr_t)bytes + length) / page * page;
+  return start >= end || madvise((void *)start, end - start, MADV_DONTNEED) == 0;
+}
 #else
 size_t file_pages_release(const char *path, size_t length) {
   (void)path;
@@ -42,5 +50,11 @@ void file_pages_prefetch(int fd, int64_t offset, int64_t length) {
   (void)fd;
   (void)offset;
   (void)length;
+}
+
+bool memory_discard(uint8_t *bytes, size_t length) {
+  (void)bytes;
+  (void)length;
+  return false;
 }
 #endif

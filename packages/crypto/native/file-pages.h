@@ -1,4 +1,5 @@
 #pragma once
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -7,3 +8,6 @@ size_t file_pages_release(const char *path, size_t length);
 
 /* Asks the system to read a range of a file into its cache, and does not wait for that. */
 void file_pages_prefetch(int fd, int64_t offset, int64_t length);
+
+/* Returns the whole pages among these bytes to the system, after which they read as zeros. False if it cannot. */
+bool memory_discard(uint8_t *bytes, size_t length);

@@ -13,7 +13,7 @@ export interface Framed {
 }
 
 /** All slabs have this size, so that frames of one size can take over the slabs that another size has left. */
-export const SLAB_BYTES = 65_536;
+const SLAB_BYTES = 65_536;
 /** Free frames, and free slabs, are each kept up to this share of those in use, so that a steady load moves nothing. */
 export const FREE_SHARE: number = 1 / 16;
 /** A small state keeps this many free slabs beside that share. */
@@ -24,7 +24,12 @@ const MOVES_MAX = 256;
 /** The slabs of one `PageMemory`. */
 export class Slabs {
   readonly #free: Uint8Array[] = [];
+  readonly #discard: (slab: Uint8Array) => void;
   #usedCount = 0;
+
+  constructor(discard: (slab: Uint8Array) => void) {
+    this.#discard = discard;
+  }
 
   get bytes(): number {
     return (this.#usedCount + this.#free.length) * SLAB_BYTES;
@@ -35,11 +40,12 @@ export class Slabs {
     return this.#free.pop() ?? new Uint8Array(SLAB_BYTES);
   }
 
-  /** Free slabs beyond their share are left to the garbage collector. */
+  /** Free slabs beyond their share are discarded. */
   giveBack(slab: Uint8Array): void {
     this.#usedCount -= 1;
     this.#free.push(slab);
-    while (this.#free.length > FREE_SLABS + FREE_SHARE * this.#usedCount) this.#free.pop();
+    while (this.#free.length > FREE_SLABS + FREE_SHARE * this.#usedCount)
+      this.#discard(this.#free.pop() as Uint8Array);
   }
 }
 

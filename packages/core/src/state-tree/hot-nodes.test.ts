@@ -1,6 +1,7 @@
 import { hash } from "node:crypto";
 import { expect, test, vi } from "vitest";
-import { HotNodes } from "./hot-nodes.ts";
+import { DamagedStateError, HotNodes } from "./hot-nodes.ts";
+import type { Branch, Page } from "./node.ts";
 import { MemoryNodes } from "./node-store.ts";
 import { Sealing } from "./sealing.ts";
 import { StateTree } from "./state-tree.ts";
@@ -140,4 +141,91 @@ test("the old versions of a small state do not fill a large cache", () => {
   });
 
   expect(sizes[11]).toBe(sizes[6]);
+});
+
+/** A saved tree on a store with checksums, opened with an empty cache, and the number of bytes hashed since. */
+function reopened(change: (page: Uint8Array) => Uint8Array = (page) => page) {
+  const { store, first } = largeTree();
+  const read = store.read.bind(store);
+  const hashed = { bytes: 0 };
+  const digestOf = (bytes: Uint8Array) => {
+    hashed.bytes += bytes.length;
+    return hash("sha256", bytes, "binary");
+  };
+  const nodes = new HotNodes(digestOf, Object.assign(store, { hasChecksums: true }));
+  const tree = new StateTree(nodes);
+  const root = nodes.rootAt(first.id);
+  tree.adopt(root);
+  const branch = nodes.peekChildren(root)[2]?.node as Branch;
+  nodes.loadBranch(branch);
+  const page = branch.children()[2]?.node as Page;
+  store.read = (id) => (id === page.id ? change(read(id) as Uint8Array) : read(id));
+  hashed.bytes = 0;
+  return { nodes, tree, page, hashed };
+}
+
+test("nodes from a store with checksums are not hashed for the replica's own reads", () => {
+  const { tree, hashed } = reopened();
+
+  expect([...tree.entries()]).toHaveLength(KEYS.length);
+  expect(keysThatDiffer(KEYS.map((key) => tree.get(key)))).toEqual([]);
+  expect(hashed.bytes).toBe(0);
+});
+
+test.each([true, false])(
+  "a wrong page with a sound checksum never leaves the replica (cached: %s)",
+  (isCached) => {
+    const { nodes, page } = reopened((bytes) => bytes.with(100, 255));
+
+    if (isCached) nodes.loadPage(page);
+
+    expect(() => nodes.peekVerified(page)).toThrow(DamagedStateError);
+  },
+);
+
+test("a page of another length than its parent names is damage, whatever its checksum", () => {
+  const { nodes, page } = reopened((bytes) => bytes.subarray(1));
+
+  expect(() => nodes.loadPage(page)).toThrow(DamagedStateError);
+});
+
+test("the slabs of deleted entries are discarded, and the cache counts those that are left", () => {
+  const discardMemory = vi.fn((slab: Uint8Array) => void slab.fill(0));
+  const store = Object.assign(new MemoryNodes(), { discardMemory });
+  const nodes = new HotNodes((bytes) => hash("sha256", bytes, "binary"), store, 2 ** 30);
+  const tree = new StateTree(nodes);
+  const keys = Array.from({ length: 3_000 }, (_, index) => Uint8Array.of(1, index % 256, index >> 8));
+  const save = (): number => {
+    new Sealing(tree.capture().root, nodes).advance(Number.POSITIVE_INFINITY);
+    nodes.reuseEvicted();
+    expect(nodes.memory.slabBytes).toBeLessThan(nodes.bytes + 2 ** 21);
+    return nodes.memory.slabBytes;
+  };
+  for (const key of keys) tree.put(key, valueFor(key, 0));
+  const full = save();
+
+  const kept = keys.filter((key, index) => index % 20 === 0 || !tree.delete(key));
+
+  expect(save()).toBeLessThan(full / 4);
+  expect(discardMemory.mock.calls.length * 65_536).toBeGreaterThanOrEqual(0.75 * full);
+  expect(kept.every((key) => Buffer.compare(tree.get(key) ?? key, valueFor(key, 0)) === 0)).toBe(true);
+});
+
+test("changed pages beyond 64 MiB take the room of cached ones", () => {
+  const { nodes, tree } = largeTree();
+  const value = new Uint8Array(2 ** 20);
+  const missesOfLastKey = (): number => {
+    const { misses } = nodes.usage;
+    nodes.reuseEvicted();
+    tree.get(KEYS.at(-1) as Uint8Array);
+    return nodes.usage.misses - misses;
+  };
+
+  const misses = Array.from({ length: 65 }, (_, index) => {
+    tree.put(Uint8Array.of(2, index), value);
+    return missesOfLastKey();
+  });
+
+  expect([misses[62], misses[64]]).toEqual([0, 1]);
+  expect(nodes.changedBytesMax).toBe(2 ** 26 + 100_000);
 });

@@ -39,7 +39,7 @@ export class DamagedStateError extends Error {
 export class HotNodes {
   readonly hash: Hash;
   /** Has the bytes of the cached pages, and of those that are not saved yet. */
-  readonly memory: PageMemory = new PageMemory();
+  readonly memory: PageMemory = new PageMemory((slab) => this.#store.discardMemory?.(slab));
   readonly #store: NodeStore;
   readonly #bytesMax: number;
   #nextId: number;

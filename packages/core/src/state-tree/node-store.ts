@@ -42,6 +42,8 @@ export interface NodeStore {
   hashPages?(pages: readonly Uint8Array[], done: (digests: readonly Digest[]) => void): void;
   /** Hints that the writes so far belong to a state transfer, and need not yield to writes of the log. */
   hurry?(): void;
+  /** Hints that nobody reads or writes this array again, so that its memory can go back to the system at once. */
+  discardMemory?(bytes: Uint8Array): void;
   /** Tells the operator of a node that could not be read for a peer. The replica goes on. */
   reportDamage?(error: Error): void;
 }

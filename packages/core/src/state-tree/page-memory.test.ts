@@ -5,6 +5,7 @@ import { type Framed, HELD_PER_USED, PageMemory, spaceOf, viewOf } from "./page-
 /** The free slabs of a small state, and up to two partly used slabs for each size of frames. */
 const FIXED_BYTES = 48 * 65_536;
 
+const newMemory = (): PageMemory => new PageMemory((slab) => slab.fill(0));
 const newPage = (): Framed => ({ bytes: null, offset: 0, length: 0, room: 0, frame: 0 });
 
 function pagesIn(memory: PageMemory, count: number, lengthOf: (index: number) => number): Framed[] {
@@ -16,7 +17,7 @@ function pagesIn(memory: PageMemory, count: number, lengthOf: (index: number) =>
 }
 
 test("memory follows the pages, also when most of them are released", () => {
-  const memory = new PageMemory();
+  const memory = newMemory();
   const pages = pagesIn(memory, 20_000, (index) => 1_000 + ((index * 7_919) % 3_000));
   const lengthOf = (some: Framed[]): number => some.reduce((sum, { length }) => sum + length, 0);
   expect(memory.slabBytes).toBeLessThan(1.1 * lengthOf(pages));
@@ -29,7 +30,7 @@ test("memory follows the pages, also when most of them are released", () => {
 });
 
 test("one call moves few pages, and further calls move the rest", () => {
-  const memory = new PageMemory();
+  const memory = newMemory();
   const pages = pagesIn(memory, 8_000, () => 200);
   for (const page of pages.splice(0, 4_000)) memory.release(page);
   const countMoves = (): number => {
@@ -44,7 +45,7 @@ test("one call moves few pages, and further calls move the rest", () => {
 });
 
 test("a cache that replaces a few pages at a time moves none, and takes no further slab", () => {
-  const memory = new PageMemory();
+  const memory = newMemory();
   const pages = pagesIn(memory, 2_000, () => 3_000);
   const slabs = new Set<unknown>();
   const counts = Array.from({ length: 10 }, (_, round) => {
@@ -61,7 +62,7 @@ test("a cache that replaces a few pages at a time moves none, and takes no furth
 });
 
 test("a growing page moves once, and has a small frame again when it is saved", () => {
-  const memory = new PageMemory();
+  const memory = newMemory();
   const page = newPage();
   const rooms = new Set<number>();
   for (let length = 1; length <= 4_096; length += 1) {
@@ -88,7 +89,7 @@ const step = fc.record({
 test("no page loses its bytes or shares them, and a view lasts until the frames are reused", () => {
   let moves = 0;
   const property = fc.property(fc.array(step, { minLength: 25, maxLength: 25 }), (steps) => {
-    const memory = new PageMemory();
+    const memory = newMemory();
     const pages = Array.from({ length: 100 }, newPage);
     const expected = pages.map((): Buffer | null => null);
     let oldViews: [Uint8Array, Buffer][] = [];

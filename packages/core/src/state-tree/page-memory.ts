@@ -23,13 +23,18 @@ const ABANDONED = -1;
  * frame, it gets the largest until it is saved. A page that exceeds every frame has an array of its own.
  */
 export class PageMemory {
-  readonly #slabs = new Slabs();
-  readonly #frames = Array.from(
-    { length: FRAME_BYTES / FRAME_STEP },
-    (_, index) => new Frames((index + 1) * FRAME_STEP, this.#slabs),
-  );
+  readonly #slabs: Slabs;
+  /** By ascending size. */
+  readonly #frames: Frames[] = [];
   #releasedCount = 0;
   #usedBytes = 0;
+
+  /** `discard` is told of each slab that is given up. */
+  constructor(discard: (slab: Uint8Array) => void) {
+    this.#slabs = new Slabs(discard);
+    for (let room = FRAME_STEP; room <= FRAME_BYTES; room += FRAME_STEP)
+      this.#frames.push(new Frames(room, this.#slabs));
+  }
 
   /** The sum of {@link spaceOf} over all pages in memory. */
   get usedBytes(): number {

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { releaseAfterUse, releaseFilePages } from "./file-pages.ts";
+import { discardMemory, releaseAfterUse, releaseFilePages } from "./file-pages.ts";
 
 const addon = new URL("../../../../crypto/native/build/Release/destiny_bls.node", import.meta.url).pathname;
 
@@ -14,6 +14,19 @@ test.skipIf(!existsSync(addon))("a private mapping is left alone", () => {
   createRequire(import.meta.url)(addon);
   expect(releaseFilePages(addon)).toBe(0);
 });
+
+test.skipIf(!existsSync(addon) || process.platform !== "linux")(
+  "discarding takes the whole pages of an array, and no byte beside it",
+  () => {
+    const bytes = new Uint8Array(2 ** 20).fill(1);
+
+    expect(discardMemory(bytes.subarray(100_001, 900_001))).toBe(true);
+
+    expect(bytes.indexOf(0)).toBeGreaterThanOrEqual(100_001);
+    expect(bytes.lastIndexOf(0)).toBeLessThan(900_001);
+    expect(bytes.subarray(200_000, 800_000).includes(1)).toBe(false);
+  },
+);
 
 test("pages are released only after 8 MiB of the mapping have been touched", () => {
   vi.useFakeTimers();

@@ -12,6 +12,7 @@ interface Addon {
   /** `path` is encoded as UTF-8. */
   releaseFilePages(path: Uint8Array): number;
   prefetchFilePages(fd: number, offset: number, length: number): void;
+  discardMemory?(bytes: Uint8Array): boolean;
 }
 
 /**
@@ -45,6 +46,15 @@ export function releaseAfterUse(mapping: { readonly touchedBytes: number }, rele
 export function prefetchFilePages(fd: number, offset: number, length: number): void {
   addon ??= loadAddon<Addon>();
   if (!(addon instanceof Error)) addon.prefetchFilePages(fd, offset, length);
+}
+
+/**
+ * Returns the memory of an array to the system, and with it the array's content. The garbage collector would free it
+ * late, and the C library would then keep it. Returns false without the addon, or on a system other than Linux.
+ */
+export function discardMemory(bytes: Uint8Array): boolean {
+  addon ??= loadAddon<Addon>();
+  return !(addon instanceof Error) && addon.discardMemory?.(bytes) === true;
 }
 
 let addon: Addon | Error | undefined;

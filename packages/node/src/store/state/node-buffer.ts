@@ -1,6 +1,8 @@
 import { PAGE_BYTES_LIMIT } from "@destiny/core/state-tree/node";
 import { copyToShared } from "@destiny/system/threads/shared-memory";
+import { discardMemory } from "../file/file-pages.ts";
 import { BLOCK_BYTES, blocksFor, HEAD_BYTES, SLOT_BYTES } from "./node-blocks.ts";
+import { SpareMemory } from "./spare-memory.ts";
 import { PIECE_BYTES } from "./write-pace.ts";
 
 /** A buffer is also full when its blocks take so much, as those of many tiny nodes do. */
@@ -9,8 +11,8 @@ const SPACE_BYTES = 2 * PIECE_BYTES;
 const SHARED_BYTES = SPACE_BYTES + blocksFor(PAGE_BYTES_LIMIT) * BLOCK_BYTES;
 const SLOTS = BLOCK_BYTES / SLOT_BYTES;
 
-/** V8 does not count shared memory, and so would free it late. The node table's limits bound this list. */
-const unused: Uint8Array[] = [];
+/** The node table's limits bound the number of these arrays. */
+const spare = new SpareMemory(SHARED_BYTES, discardMemory);
 
 /**
  * Copies of nodes that wait for the disk, arranged in blocks as they will be written, in memory that jobs can read.
@@ -18,7 +20,7 @@ const unused: Uint8Array[] = [];
  */
 export class NodeBuffer {
   /** It has held only nodes, which matters because the gaps between nodes are written too. */
-  readonly memory: Uint8Array = unused.pop() ?? new Uint8Array(new SharedArrayBuffer(SHARED_BYTES));
+  readonly memory: Uint8Array = spare.take();
   /** Ascending. */
   readonly ids: number[] = [];
   /** Where the headers begin, which the job that writes the blocks fills in. */
@@ -57,7 +59,7 @@ export class NodeBuffer {
 
   /** The buffer must not be used afterwards, and no job may still use its memory. */
   release(): void {
-    unused.push(this.memory);
+    spare.giveBack(this.memory);
   }
 
   /** Takes the shortest rest of a block that holds a node, or else new blocks. */

@@ -4,6 +4,7 @@ import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { hashParts } from "@destiny/crypto/hash/hash-parts";
 import { IN_PLACE, type JobThreads } from "@destiny/system/threads/job-threads";
 import type { DiskWatch } from "../file/disk-health.ts";
+import { discardMemory } from "../file/file-pages.ts";
 import { nodeKey, nodeNumber, RANGES } from "../file/layout.ts";
 import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import { appendNode, type NodeBuffer } from "./node-buffer.ts";
@@ -145,6 +146,10 @@ export class NodeTable implements NodeStore {
 
   prefetch(ids: readonly number[]): void {
     this.#options.file.prefetch(this.#places.usedBy(ids));
+  }
+
+  discardMemory(bytes: Uint8Array): void {
+    discardMemory(bytes);
   }
 
   reportDamage(error: Error): void {
