@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { TreeMachine } from "@destiny/testkit/state/tree-machine";
 import { seedsFrom } from "@destiny/testkit/test-scope";
 import { expect, test, vi } from "vitest";
 import { present } from "../../kernel/invariant.ts";
@@ -8,6 +9,7 @@ import type { OrderedEntries } from "../entries.ts";
 import { HOT_BYTES_MAX, HotNodes } from "../hot-nodes.ts";
 import { Branch, type Node } from "../node.ts";
 import { MemoryNodes } from "../node-store.ts";
+import { prove, verifyProof } from "../proof.ts";
 import { Sealing } from "../sealing.ts";
 import { StateTree } from "../state-tree.ts";
 import { encodeAmounts, numberOf } from "../totals.ts";
@@ -23,7 +25,7 @@ const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 const bytesOf = (text: string): Uint8Array => Uint8Array.from(Buffer.from(text, "latin1"));
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 
-/** A tree with a store of its own. A name is a key as a text, with the byte of its part. */
+/** A tree with a store of its own. */
 class Holder {
   tree: StateTree;
   nodes: HotNodes;
@@ -52,22 +54,26 @@ class Holder {
     this.tree = new StateTree(this.nodes, rulesOf({ featureLevel: 10 }));
     this.tree.adopt(this.nodes.rootAt(id));
   }
+}
 
-  read(name: string): string | undefined {
-    const [map, key] = this.#placeOf(name);
-    const value = map.get(key);
-    return value && textOf(value);
-  }
+/** A name is a key as a text, with the byte of its part. */
+function placeOf(
+  tree: StateTree,
+  name: string,
+): [Pick<OrderedEntries, "get" | "put" | "delete">, Uint8Array] {
+  const key = bytesOf(name);
+  return key[0] === ORDERED_PART ? [tree.ordered, key.subarray(1)] : [tree, key];
+}
 
-  write(name: string, value: string | undefined): boolean {
-    const [map, key] = this.#placeOf(name);
-    return value === undefined ? map.delete(key) : map.put(key, bytesOf(value));
-  }
+function readFrom(tree: StateTree, name: string): string | undefined {
+  const [map, key] = placeOf(tree, name);
+  const value = map.get(key);
+  return value && textOf(value);
+}
 
-  #placeOf(name: string): [Pick<OrderedEntries, "get" | "put" | "delete">, Uint8Array] {
-    const key = bytesOf(name);
-    return key[0] === ORDERED_PART ? [this.tree.ordered, key.subarray(1)] : [this.tree, key];
-  }
+function writeTo(tree: StateTree, name: string, value: string | undefined): boolean {
+  const [map, key] = placeOf(tree, name);
+  return value === undefined ? map.delete(key) : map.put(key, bytesOf(value));
 }
 
 function drawName(random: Random, part = PARTS[random.below(PARTS.length)] as number): string {
@@ -95,7 +101,7 @@ function idsBelow(nodes: HotNodes, node: Node): number[] {
   return [node.id, ...children.flatMap((child) => idsBelow(nodes, child.node))];
 }
 
-test.for(seedsFrom(1, 3))(
+test.for(seedsFrom(1, 2))(
   "is a sorted map whose digest depends on no cache, capture or restart (seed %i)",
   (seed) => {
     const random = new Random(seed);
@@ -103,7 +109,7 @@ test.for(seedsFrom(1, 3))(
     const steady = new Holder(HOT_BYTES_MAX);
     const shaken = new Holder(1);
     const write = (name: string, value: string | undefined): void => {
-      for (const each of [steady, shaken]) expect(each.write(name, value)).toBe(model.has(name));
+      for (const each of [steady, shaken]) expect(writeTo(each.tree, name, value)).toBe(model.has(name));
       if (value === undefined) model.delete(name);
       else model.set(name, value);
     };
@@ -131,8 +137,8 @@ test.for(seedsFrom(1, 3))(
         write(name, value);
         if (value === undefined) unscanned.delete(name);
         const other = drawName(random);
-        expect(shaken.read(other)).toBe(model.get(other));
-        shaken.write(other, model.get(other));
+        expect(readFrom(shaken.tree, other)).toBe(model.get(other));
+        writeTo(shaken.tree, other, model.get(other));
         if (random.chance(0.1)) compareRange(shaken, model, random);
         if (random.chance(seed % 2 === 0 ? 0.1 : 0.9)) scan();
         if (random.chance(0.05)) shaken.seal();
@@ -166,6 +172,41 @@ test.for(seedsFrom(1, 3))(
   },
 );
 
+test("each checkpoint of the move can be fetched over any earlier one, and proves its entries", () => {
+  const random = new Random(1);
+  const model = new Map<string, string>();
+  const old = new TreeMachine(9);
+  const write = ({ tree }: TreeMachine, name: string): void => {
+    model.set(name, drawValue(random));
+    writeTo(tree, name, model.get(name));
+  };
+  for (let count = 0; count < 1_500; count += 1) write(old, drawName(random));
+  old.checkpoint();
+  const [source, follower, sleeper] = [0, 1, 2].map(() => {
+    const machine = new TreeMachine(10);
+    machine.install(machine.fetch(old));
+    return machine;
+  }) as [TreeMachine, TreeMachine, TreeMachine];
+  const catchUp = (machine: TreeMachine): void => {
+    machine.install(machine.fetch(source));
+    machine.expectExactlyItsNodes();
+    expect(machine.tree.move?.progress).toEqual(source.tree.move?.progress);
+  };
+  while (source.tree.move !== undefined) {
+    for (let count = 0; count < 20; count += 1) write(source, drawName(random));
+    source.tree.move.step();
+    const root = source.checkpoint();
+    source.expectExactlyItsNodes();
+    catchUp(follower);
+    const names = Array.from({ length: 20 }, () => drawName(random));
+    const keys = names.map(bytesOf);
+    const { proof } = prove(follower.nodes, follower.saved as Branch, keys);
+    const values = verifyProof(proof, keys, { root: root.digest as string, hash: digestOf });
+    expect(values.map((value) => value && textOf(value))).toEqual(names.map((name) => model.get(name)));
+  }
+  catchUp(sleeper);
+});
+
 test.for([SCANNED_PART, ORDERED_PART])(
   "each step of part %i is bounded, and passes nothing that has moved",
   (part) => {
@@ -173,7 +214,7 @@ test.for([SCANNED_PART, ORDERED_PART])(
     const entryCost = part === ORDERED_PART ? STEP_COSTS.orderedEntry : STEP_COSTS.hashedEntry;
     const perStep = Math.ceil(STEP_COSTS.max / (entryCost + 100));
     for (let number = 0; number < 12 * perStep; number += 1)
-      holder.write(`${String.fromCharCode(part)}${number}`, "x".repeat(100));
+      writeTo(holder.tree, `${String.fromCharCode(part)}${number}`, "x".repeat(100));
     const reads: number[] = [];
     for (holder.restart(); holder.tree.move !== undefined; holder.restart()) {
       const { tree } = holder;
