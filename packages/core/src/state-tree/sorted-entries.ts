@@ -3,7 +3,7 @@ import type { Total } from "./totals.ts";
 /**
  * What a search has found: an entry, or the gap in which its key would lie. The entry's key lies in `bytes` from
  * `keyStart` to `valueStart`, and its value from there to `end`. Those bytes are valid until the next write or the end
- * of the command, also if the cache evicts their page.
+ * of the command, also if the cache evicts their page. For a gap, all three offsets are 0.
  */
 export interface Position {
   readonly isFound: boolean;
@@ -26,8 +26,8 @@ export interface SortedEntries {
   /** The next entry above a position, or with `reverse` below it; null at the end. No write may lie between. */
   step(from: Position, reverse: boolean): Position | null;
   /**
-   * Sets an entry, whose bytes are copied. `at` is what a search of its key has given in this command. If writes
-   * have moved that place since, the key is searched again.
+   * Sets an entry, whose bytes are copied and must not be those of a position. `at` is what a search of its key has
+   * given in this command. If writes have moved that place since, the key is searched again.
    */
   put(entry: EntryBytes, at: Position): void;
   /** As {@link put}, and ignores the entry's value. A key that is absent changes nothing. */

@@ -1,4 +1,4 @@
-// A text as a key of the ordered tree. Each UTF-16 code unit is encoded by itself, as in CESU-8, so the bytes are
+// A text as a key of `Entries.ordered`. Each UTF-16 code unit is encoded by itself, as in CESU-8, so the bytes are
 // ordered as `<` orders the texts, and a bound may end within a surrogate pair.
 import { Scratch } from "../wire/scratch.ts";
 import { decodeUtf8, encodeUtf8, isUtf8, isWellFormed } from "../wire/utf8.ts";
@@ -45,7 +45,7 @@ export function writeKeyUnit(unit: number, bytes: Uint8Array, start: number): nu
   return at + 1;
 }
 
-/** The key in the ordered tree for a key of the hashed tree. The two differ in characters above U+FFFF. */
+/** The key in `Entries.ordered` for a key in UTF-8. The two differ in characters above U+FFFF. */
 export function orderedKeyOf(key: Uint8Array): Uint8Array {
   return key.some((byte) => byte >= 0xf0) && isUtf8(key) ? keyOfText(decodeUtf8(key)) : key;
 }

@@ -1,4 +1,4 @@
-// A value of the ordered tree may begin with amounts, as in `=12,0.5;`. Each node has the sums of the amounts below it.
+// A value of `Entries.ordered` may begin with amounts, as in `=12,0.5;`. Each node has the sums of the amounts below it.
 import { decodeUtf8 } from "../wire/utf8.ts";
 
 export const AMOUNTS_START = 0x3d;

@@ -6,6 +6,8 @@ const COLLECTIONS = "packages/core/src/service/collections";
 const QUOTA = "packages/core/src/replica/state/quota";
 const SIMULATED = { source, callers: true };
 
+const TREE_MODEL = { source, test: [`${TREE}/sorted/sorted-tree.slow.test.ts`, "equals a sorted map"] as const };
+
 const testedBy = (name: string) => ({
   source,
   test: ["lab/testkit/src/collections/ordered-storage.slow.test.ts", name] as const,
@@ -14,18 +16,29 @@ const testedBy = (name: string) => ({
 /** Bugs of the ordered tree and of the collections in it. */
 export const ORDERED_BUGS: readonly PlantedBug[] = plant("dqpbft", 4, {
   "ordered-join-takes-right-bound": {
-    title: "gives two joined pages the bound of the second",
-    ...SIMULATED,
-    file: `${TREE}/ordered/ordered-tree.ts`,
-    find: "bound: left.bound",
-    replace: "bound: right.bound",
+    title: "gives a branch the bound of its second page when its first page is emptied",
+    ...TREE_MODEL,
+    file: `${TREE}/sorted/tree-shape.ts`,
+    find: "parent.remove(this.#nodes.memory, Math.max(1, slot));",
+    replace: "parent.remove(this.#nodes.memory, slot);",
   },
   "ordered-sums-not-read": {
     title: "loses the sums of a branch that comes from the disk or from a peer",
-    ...SIMULATED,
-    file: `${TREE}/ordered/branch-bytes.ts`,
-    find: "return BigInt(text);",
-    replace: "return 0n;",
+    ...TREE_MODEL,
+    file: `${TREE}/sorted/sorted-branch.ts`,
+    find: "if (withSums) tally.addSums(bytes, at + AT.sums, table.startOf(slot + 1));",
+  },
+  "ordered-stale-position": {
+    title: "writes at a position that another write has moved",
+    ...TREE_MODEL,
+    file: `${TREE}/sorted/sorted-map.ts`,
+    find: "page.stamp === stamp && ",
+  },
+  "ordered-stale-total": {
+    title: "keeps the total of a page that is written after a query",
+    ...TREE_MODEL,
+    file: `${TREE}/sorted/tree-shape.ts`,
+    find: "page.tally = null;",
   },
   "ordered-row-keeps-amounts": {
     title: "leaves the old amounts in a row whose index key stays",

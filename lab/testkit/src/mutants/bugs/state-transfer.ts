@@ -3,7 +3,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 const TRANSFER = "packages/core/src/replica/checkpoints/transfer";
 const NEED = `${TRANSFER}/transfer-trigger.ts`;
 const TREE_TRANSFER = `${TRANSFER}/tree-collecting.ts`;
-const TREE = "packages/core/src/state-tree/state-tree.ts";
+const TREE = "packages/core/src/state-tree/sorted/tree-shape.ts";
 const HOT_NODES = "packages/core/src/state-tree/hot-nodes.ts";
 const PARTS = "packages/core/src/replica/state/tree/tree-parts.ts";
 const CHECKPOINTER = "packages/core/src/replica/checkpoints/checkpointer.ts";
@@ -63,7 +63,8 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "writes into pages of the state's tree that a checkpoint is being taken of",
     source: "dqbft.md 5, a checkpoint is of the state after its slot",
     file: TREE,
-    find: "if (page.owner !== this.#changes.owner) return pageBytes.hasBytesAt(bytes, start, value);",
+    find: "page.owner === this.#changes.owner && page.tally === null",
+    replace: "page.tally === null",
     test: [
       "packages/core/src/replica/checkpoints/forms/tree-form.slow.test.ts",
       "a checkpoint has the state of its start",
@@ -87,9 +88,9 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "node-shared": {
     title: "lets two places of the state's tree share what lies on the disk once",
     source: "S9c, what a restart finds is the newest checkpoint",
-    file: TREE_TRANSFER,
-    find: "(other.depth === depth || length > EMPTY_PAGE.length)",
-    replace: "length > 0",
+    file: `${TRANSFER}/local-tree.ts`,
+    find: "!isBlank(wanted) || (local.bound === wanted.bound && local.bits === wanted.bits)",
+    replace: "true",
     test: [`${TRANSFER}/tree-collecting.slow.test.ts`, "every place"],
   },
   "clients-not-transferred": {

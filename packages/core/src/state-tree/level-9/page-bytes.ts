@@ -178,7 +178,7 @@ function pageOf(bytes: Uint8Array, start: number, end: number): Uint8Array {
 }
 
 /** Compares the key at offset `at` of page `a` with the key at offset `next` of page `b`. */
-export function compareEntries(a: Uint8Array, at: number, b: Uint8Array, next: number): number {
+function compareEntries(a: Uint8Array, at: number, b: Uint8Array, next: number): number {
   const common = HEAD_BYTES + Math.min(keyLength(a, at), keyLength(b, next));
   for (let i = HEAD_BYTES; i < common; i += 1) {
     const difference = (a[at + i] as number) - (b[next + i] as number);

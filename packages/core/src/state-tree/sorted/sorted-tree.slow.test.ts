@@ -16,8 +16,10 @@ type Model = Map<string, string>;
 const bytesOf = (text: string): Uint8Array => new Uint8Array(Buffer.from(text, "latin1"));
 const textOf = (bytes: Uint8Array): string => Buffer.from(bytes).toString("latin1");
 const sortedOf = ({ tree }: TreeMachine): SortedEntries => tree.sortedEntries as SortedEntries;
-const find = (sorted: SortedEntries, key: string): Position => sorted.find(bytesOf(`<${key}>`), 1, 1 + key.length);
-const keyAt = (at: Position | null) => (at === null ? undefined : textOf(at.bytes.subarray(at.keyStart, at.valueStart)));
+const find = (sorted: SortedEntries, key: string): Position =>
+  sorted.find(bytesOf(`<${key}>`), 1, 1 + key.length);
+const keyAt = (at: Position | null) =>
+  at === null ? undefined : textOf(at.bytes.subarray(at.keyStart, at.valueStart));
 
 function entryOf([key, value]: Write): EntryBytes {
   const bytes = bytesOf(`<${key}${value ?? ""}>`);
@@ -58,10 +60,15 @@ function anyValue(draw: Draw): string {
 function anyWrites(draw: Draw, model: Model, round: number, stems: readonly string[]): Write[] {
   const keys = [...model.keys()].sort();
   if (round === 7) return keys.map((key): Write => [key, null]).sort(() => draw(3) - 1);
-  if (round % 3 === 2) return keys.slice(draw(keys.length >> 1)).slice(0, 500).map((key) => [key, null]);
+  if (round % 3 === 2)
+    return keys
+      .slice(draw(keys.length >> 1))
+      .slice(0, 500)
+      .map((key) => [key, null]);
   return Array.from({ length: 700 }, (): Write => {
     const known = keys[draw(keys.length)];
-    if (known === undefined || draw(4) > 0) return [anyKey(draw, stems), draw(30) > 0 ? anyValue(draw) : null];
+    if (known === undefined || draw(4) > 0)
+      return [anyKey(draw, stems), draw(30) > 0 ? anyValue(draw) : null];
     return [known, [null, model.get(known) as string, anyValue(draw)][draw(3)] ?? null];
   });
 }
@@ -96,7 +103,10 @@ function expectEqual(machine: TreeMachine, model: Model): void {
   expect([wrong, sorted.step(at, true)]).toEqual([[], null]);
   for (const part of PARTS) {
     const own = keys.filter((key) => key.charCodeAt(0) === part);
-    const size = own.reduce((sum, key) => sum + ENTRY_BYTES + key.length + (model.get(key) as string).length, 0);
+    const size = own.reduce(
+      (sum, key) => sum + ENTRY_BYTES + key.length + (model.get(key) as string).length,
+      0,
+    );
     expect(tree.bytesOf(part)).toBe(size);
     expect([...tree.part(part)].map(({ key }) => textOf(key)).join()).toBe(own.join());
   }
@@ -126,31 +136,40 @@ const STEMS = {
 };
 const CASES = testSeeds([1]).flatMap((seed) => [["short", seed] as const, ["long", seed] as const]);
 
-test.each(CASES)("equals a sorted map, with digests that depend only on the writes: %s keys, seed %i", (kind, seed) => {
-  const draw = drawsOf(seed);
-  const [calm, troubled, follower] = [new TreeMachine(10), new TreeMachine(10, 1), new TreeMachine(10, 300_000)];
-  const model: Model = new Map();
-  const anyRange = () => [anyKey(draw, STEMS[kind]), anyKey(draw, STEMS[kind])].sort() as [string, string];
-  for (let round = 0; round < 9; round += 1) {
-    const writes = anyWrites(draw, model, round, STEMS[kind]);
-    writeByKeys(calm, writes);
-    const commands = commandsOf(draw, writes).map((command) => () => {
-      writeAtPositions(troubled, command);
-      for (const [key, value] of command) value === null ? model.delete(key) : model.set(key, value);
-      if (draw(8) === 0) expectRange(troubled, model, anyRange());
-    });
-    for (const command of commands.splice(0, draw(commands.length))) command();
-    troubled.checkpoint(commands);
-    const root = troubled.checkpoint();
-    expect(root.digest).toBe(calm.checkpoint().digest);
-    troubled.expectExactlyItsNodes();
-    if (draw(2) === 0) troubled.restart();
+test.each(CASES)(
+  "equals a sorted map, with digests that depend only on the writes: %s keys, seed %i",
+  (kind, seed) => {
+    const draw = drawsOf(seed);
+    const [calm, troubled, follower] = [
+      new TreeMachine(10),
+      new TreeMachine(10, 1),
+      new TreeMachine(10, 300_000),
+    ];
+    const model: Model = new Map();
+    const anyRange = () => [anyKey(draw, STEMS[kind]), anyKey(draw, STEMS[kind])].sort() as [string, string];
+    for (let round = 0; round < 9; round += 1) {
+      const writes = anyWrites(draw, model, round, STEMS[kind]);
+      writeByKeys(calm, writes);
+      const commands = commandsOf(draw, writes).map((command) => () => {
+        writeAtPositions(troubled, command);
+        for (const [key, value] of command) value === null ? model.delete(key) : model.set(key, value);
+        if (draw(8) === 0) expectRange(troubled, model, anyRange());
+      });
+      for (const command of commands.splice(0, draw(commands.length))) command();
+      troubled.checkpoint(commands);
+      const root = troubled.checkpoint();
+      expect(root.digest).toBe(calm.checkpoint().digest);
+      troubled.expectExactlyItsNodes();
+      if (draw(2) === 0) troubled.restart();
 
-    follower.install(follower.fetch(troubled));
-    follower.expectExactlyItsNodes();
-    expectEqual(follower, model);
-    expectRange(follower, model, anyRange());
-    expectOnlyLiveBytes(follower, model);
-    expect(2 ** heightOf(follower, follower.saved as Branch, true)).toBeLessThanOrEqual(Math.max(2, root.pages));
-  }
-});
+      follower.install(follower.fetch(troubled));
+      follower.expectExactlyItsNodes();
+      expectEqual(follower, model);
+      expectRange(follower, model, anyRange());
+      expectOnlyLiveBytes(follower, model);
+      expect(2 ** heightOf(follower, follower.saved as Branch, true)).toBeLessThanOrEqual(
+        Math.max(2, root.pages),
+      );
+    }
+  },
+);

@@ -11,7 +11,8 @@ const keyOf = (part: number, number: number): Uint8Array => Uint8Array.of(part, 
 
 function filled(count = 600): TreeMachine {
   const machine = new TreeMachine(10);
-  for (let number = 0; number < count; number += 1) machine.tree.put(keyOf(Part.Map, number), new Uint8Array(100));
+  for (let number = 0; number < count; number += 1)
+    machine.tree.put(keyOf(Part.Map, number), new Uint8Array(100));
   machine.checkpoint();
   return machine;
 }
@@ -19,7 +20,10 @@ function filled(count = 600): TreeMachine {
 test("a put of an equal value and the deletion of an absent key change no node", () => {
   const machine = filled();
   const { saved, tree } = machine;
-  expect([tree.put(keyOf(Part.Map, 7), new Uint8Array(100)), tree.delete(keyOf(5, 7))]).toEqual([true, false]);
+  expect([tree.put(keyOf(Part.Map, 7), new Uint8Array(100)), tree.delete(keyOf(5, 7))]).toEqual([
+    true,
+    false,
+  ]);
   expect(machine.checkpoint()).toBe(saved);
 });
 
@@ -65,10 +69,14 @@ test("a scan finds each key of its part once, in portions that the other parts d
     return portions;
   };
   const portions = portionsOf(filled());
-  expect([portions.length, portions.flat()]).toEqual([17, Array.from({ length: 600 }, (_, number) => number)]);
+  expect([portions.length, portions.flat()]).toEqual([
+    17,
+    Array.from({ length: 600 }, (_, number) => number),
+  ]);
   const crowded = new TreeMachine(10);
   for (const part of [3, 5]) crowded.tree.put(keyOf(part, 0), new Uint8Array(2_000));
-  for (let number = 599; number >= 0; number -= 1) crowded.tree.put(keyOf(Part.Map, number), new Uint8Array(100));
+  for (let number = 599; number >= 0; number -= 1)
+    crowded.tree.put(keyOf(Part.Map, number), new Uint8Array(100));
   expect(portionsOf(crowded)).toEqual(portions);
   // A position of level 9 has the part in its first four bits.
   expect(portionsOf(crowded, new Uint8Array(32).fill(0x48))).toEqual(portions);
@@ -78,7 +86,10 @@ test("the watchers see each write through the sorted entries before it happens, 
   const { tree } = new TreeMachine(10);
   const entries = new PartEntries(tree, Part.Map);
   const seen: unknown[] = [];
-  for (const [name, map] of [["map", entries], ["ordered", tree.ordered]] as const)
+  for (const [name, map] of [
+    ["map", entries],
+    ["ordered", tree.ordered],
+  ] as const)
     map.onWrite = (key, value) => {
       seen.push([name, ...key, value?.[0], map.get(key)?.[0]]);
       tree.put(keyOf(1, seen.length), new Uint8Array(9));
@@ -90,7 +101,12 @@ test("the watchers see each write through the sorted entries before it happens, 
     const found = sorted.find(bytes, 0, 2);
     sorted.delete(found, found);
   }
-  expect(seen).toEqual(["map", "ordered"].flatMap((name) => [[name, 7, 8, undefined], [name, 7, undefined, 8]]));
+  expect(seen).toEqual(
+    ["map", "ordered"].flatMap((name) => [
+      [name, 7, 8, undefined],
+      [name, 7, undefined, 8],
+    ]),
+  );
   expect([...tree.entries()].map(({ key }) => key[0])).toEqual([1, 1, 1, 1]);
 });
 
@@ -99,7 +115,9 @@ test("a page has its entries, their starts and their count", () => {
   machine.tree.put(Uint8Array.of(2), Uint8Array.of(7, 7));
   machine.tree.put(Uint8Array.of(1), new Uint8Array(0));
   machine.checkpoint();
-  expect([...(machine.disk.nodes.get(1) as Uint8Array)]).toEqual([8, 1, 0, 1, 1, 0, 2, 7, 7, 1, 0, 4, 0, 2, 0]);
+  expect([...(machine.disk.nodes.get(1) as Uint8Array)]).toEqual([
+    8, 1, 0, 1, 1, 0, 2, 7, 7, 1, 0, 4, 0, 2, 0,
+  ]);
 });
 
 test.each([

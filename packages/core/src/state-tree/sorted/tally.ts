@@ -126,7 +126,8 @@ export class Tally {
 /** The number whose text lies between two offsets. A short decimal is read without making a string. */
 function numberIn(bytes: Uint8Array, start: number, end: number): number {
   const isNegative = bytes[start] === MINUS;
-  const number = end - start > EXACT_DIGITS_MAX ? Number.NaN : decimalIn(bytes, start + Number(isNegative), end);
+  const number =
+    end - start > EXACT_DIGITS_MAX ? Number.NaN : decimalIn(bytes, start + Number(isNegative), end);
   if (Number.isNaN(number)) return Number(String.fromCharCode(...bytes.subarray(start, end))) || 0;
   return isNegative ? -number : number;
 }

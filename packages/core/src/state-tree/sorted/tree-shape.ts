@@ -146,8 +146,14 @@ export class TreeShape {
     }
   }
 
-  #splitOnTrail(trail: readonly SortedBranch[], slots: readonly number[], depth: number, isRising: boolean): void {
-    if (depth > 0) return this.#splitBranch(trail[depth - 1] as SortedBranch, slots[depth - 1] as number, isRising);
+  #splitOnTrail(
+    trail: readonly SortedBranch[],
+    slots: readonly number[],
+    depth: number,
+    isRising: boolean,
+  ): void {
+    if (depth > 0)
+      return this.#splitBranch(trail[depth - 1] as SortedBranch, slots[depth - 1] as number, isRising);
     this.root = this.#newRoot(this.root);
     this.#splitBranch(this.root, 0, isRising);
   }

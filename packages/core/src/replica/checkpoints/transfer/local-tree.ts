@@ -38,7 +38,8 @@ export class LocalTree {
   }
 
   #savedChildren(branch: Branch, bound: string, depth: number): readonly Child[] {
-    if (this.#path[depth]?.branch !== branch) this.#path[depth] = { branch, children: this.#nodes.peekChildren(branch, bound) };
+    if (this.#path[depth]?.branch !== branch)
+      this.#path[depth] = { branch, children: this.#nodes.peekChildren(branch, bound) };
     return this.#path[depth].children;
   }
 }

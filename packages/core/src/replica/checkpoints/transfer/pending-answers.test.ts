@@ -18,8 +18,8 @@ import { TreeSnapshot } from "./tree-snapshot.ts";
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 
 const SEQ = 8;
-/** The root of the empty tree has two empty pages. */
-const PAGE: NodePlace = { depth: 1, path: "\0" };
+/** The root of the empty tree has one empty page. */
+const PAGE: NodePlace = { depth: 5, path: "\0" };
 
 /** A replica that holds one checkpoint. */
 class Stage {

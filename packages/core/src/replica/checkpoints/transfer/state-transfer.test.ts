@@ -106,7 +106,7 @@ class Stage {
 }
 
 const small = new ModelState(digestOf, 8, valuesOf(6, 100));
-const large = new ModelState(digestOf, 8, valuesOf(2_000, 2_000));
+const large = new ModelState(digestOf, 8, valuesOf(2_000, 3_000));
 
 test.each([
   ["small", small],
@@ -212,7 +212,7 @@ test("if no source has the state, the transfer turns to a newer one and reuses t
   }
   const { pagesDone: done = 0, pages = 0 } = stage.transfer.progress ?? {};
   expect(done).toBeGreaterThanOrEqual(500);
-  const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(9)));
+  const next = new ModelState(digestOf, 16, large.values.with(5, new Uint8Array(3_000)));
   stage.newest = next;
   for (const asked of open) stage.decline(asked);
   expect(stage.transfer.progress?.seq).toBe(16);

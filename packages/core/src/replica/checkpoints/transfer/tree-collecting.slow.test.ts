@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { Port } from "../../../effects/port.ts";
 import { ROOT } from "../../../kernel/ids.ts";
+import { rulesOf } from "../../../kernel/rules.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import type { Branch } from "../../../state-tree/node.ts";
 import { MemoryNodes } from "../../../state-tree/node-store.ts";
@@ -106,8 +107,10 @@ test("three changes among five thousand entries fetch only three pages and their
 });
 
 test("every place of a tree that has come has a node of its own, those without entries too", () => {
-  const own = sealed(new StateTree(nodes));
-  const tree = new StateTree(nodes);
+  // Only a trie has several empty pages.
+  const rules = rulesOf({ featureLevel: 9 });
+  const own = sealed(new StateTree(nodes, rules));
+  const tree = new StateTree(nodes, rules);
   for (let i = 0; i < 500; i += 1) tree.put(utf8(`${i % 2 === 0 ? "A" : "G"} ${i}`), new Uint8Array(200));
   const root = sealed(tree);
   const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes, own, before: null });
