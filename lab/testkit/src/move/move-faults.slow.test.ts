@@ -42,7 +42,7 @@ test.for(RUNS)("the move survives crashes at each of its steps: $title", ({ prot
     for (const self of victims) simulation.restart(self);
     crashes += 1;
   }
-  expect(crashes).toBeGreaterThan(1);
+  expect(crashes).toBeGreaterThan(2);
   cluster.awaitMove(all);
   cluster.compare();
 });

@@ -113,6 +113,15 @@ test.for([COLLECTIONS, STORE])(
   },
 );
 
+test("the rows of collections are rewritten only after the move", () => {
+  const cluster = new RaisedStage({ ...COLLECTIONS, size: 200 });
+  cluster.raise();
+  const isPending = () => cluster.stage.state.background()?.isPending();
+  expect([cluster.move !== undefined, isPending()]).toEqual([true, false]);
+  while (cluster.move !== undefined) cluster.stage.state.quota.sizes.move?.step();
+  expect(isPending()).toBe(true);
+});
+
 test("a service is upgraded in the middle of the move", () => {
   const next = defineService({
     name: "ledger",

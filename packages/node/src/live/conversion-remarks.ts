@@ -16,8 +16,10 @@ export function conversionRemarksOf(statuses: readonly StatusReport[]): string[]
 
 /** The progress of the move after a raise. */
 export function describeMove({ movedBytes, remainingBytes }: MoveProgress): string {
-  const percent = Math.floor((100 * movedBytes) / Math.max(1, movedBytes + remainingBytes));
-  return `The data moves into the form of the new feature level: ${percent}% done, ${formatBytes(remainingBytes)} left.`;
+  const percent = Math.floor((100 * movedBytes) / (movedBytes + remainingBytes));
+  const progress =
+    remainingBytes === 0 ? "only indexes are left" : `${percent}% done, ${formatBytes(remainingBytes)} left`;
+  return `The data moves into the form of the new feature level: ${progress}.`;
 }
 
 /** The work that runs on a collection, in at most one sentence. */

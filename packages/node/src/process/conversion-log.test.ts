@@ -41,3 +41,18 @@ test("the log has one line when the work begins and ends, and for each failure",
 test("the status names the sums that failed entries hold up", () => {
   expect(remarkOn(FAILED)).toContain("lookups in the index byDay and sums of fee are refused");
 });
+
+test("the status and the log show the move after a raise", () => {
+  const move = { movedBytes: 1_024, remainingBytes: 3_072 };
+  const remark = "The data moves into the form of the new feature level: 25% done, 3 KiB left.";
+  expect(conversionRemarksOf([{ conversions: [], move } as never])).toEqual([remark]);
+  expect(conversionRemarksOf([{ move: { ...move, remainingBytes: 0 } } as never]).join()).toContain(
+    "only indexes are left",
+  );
+  const lines: string[] = [];
+  const log = new ConversionLog((_, text, fields) =>
+    lines.push([text, ...Object.values(fields ?? {})].join(": ")),
+  );
+  for (const each of [undefined, move, move, undefined, undefined]) log.observeMove(each);
+  expect(lines).toEqual([`background steps run: ${remark}`, "the data has moved"]);
+});

@@ -13,6 +13,7 @@ import type { PeerProgress } from "../peers/status-exchange.ts";
 import type { WatcherCount } from "../reads/live/watcher-counts.ts";
 import type { KeyUsage } from "../state/idempotency/key-table.ts";
 import type { QuotaStatus } from "../state/quota/quota-status.ts";
+import type { StateSizes } from "../state/quota/state-sizes.ts";
 import type { UserTable } from "../state/users/user-table.ts";
 
 /** A replica's state, for operators and metrics. */
@@ -100,8 +101,14 @@ export function statusOfState(
     importing: state.traits.isImporting?.() === true,
     issuers: issuerUsageOf(state.users),
     conversions: state.background()?.progress(),
-    move: state.quota.sizes.move?.progress,
+    move: moveProgressOf(state.quota.sizes),
   };
+}
+
+/** The store's index follows the tree's entries, and its size is not known. */
+function moveProgressOf(sizes: StateSizes): MoveProgress | undefined {
+  if (sizes.move !== undefined) return sizes.move.progress;
+  return sizes.oldRecords() === null ? undefined : { movedBytes: sizes.serviceBytes, remainingBytes: 0 };
 }
 
 function issuerUsageOf(users: UserTable): IssuerUsage[] {

@@ -77,13 +77,13 @@ export class Catalog {
     return this.#layouts.size === 0;
   }
 
-  /** Whether a background step has anything to do. */
-  get hasWork(): boolean {
+  /** Whether a background step has anything to do. Rewriting rows costs several times as much before their move. */
+  hasWork(awaitsMove: boolean): boolean {
     return (
       this.dropped.length > 0 ||
       this.layouts.some(
         ({ cursor, uncheckedFrom, rewriteFrom }) =>
-          cursor !== null || (uncheckedFrom ?? rewriteFrom) !== undefined,
+          cursor !== null || uncheckedFrom !== undefined || (rewriteFrom !== undefined && !awaitsMove),
       )
     );
   }

@@ -242,7 +242,7 @@ export class CollectionsState<State> implements HeldState<State> {
 
   #backgroundWork(): BackgroundWork {
     return {
-      isPending: () => this.read(() => this.#storage.catalog.hasWork),
+      isPending: () => this.read(() => this.#storage.catalog.hasWork(this.#map.awaitsMove)),
       step: (onError) => this.change(() => new BackgroundStep(this.#storage, onError).run(this.#tables)),
       progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
       checkProgram: () => this.read(() => checkProgram(this.#tables.values())),

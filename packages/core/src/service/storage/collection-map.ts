@@ -25,6 +25,11 @@ export class CollectionMap extends PagedMap implements EntryMap {
     return this.onChange === undefined ? this.entries?.sorted?.() : undefined;
   }
 
+  /** Whether the entries lie in a state tree that does not give direct access yet. */
+  get awaitsMove(): boolean {
+    return this.entries?.sorted !== undefined && this.entries.sorted() === undefined;
+  }
+
   override get(name: string | Uint8Array, isBrief?: boolean): Uint8Array | undefined {
     if (this.entries === null || !isOrderedName(name)) return super.get(name, isBrief);
     const value = this.#tree().get(keyOf(name));
