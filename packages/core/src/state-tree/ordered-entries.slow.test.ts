@@ -64,7 +64,7 @@ function expectEqual({ tree }: Machine, model: ReadonlyMap<string, string>, draw
     const inside = keys.filter((key) => low <= key && key < high);
     const range = { from: keyOf(low), to: keyOf(high), reverse: count % 2 === 0, limit: 1 + draw(100) };
     const expected = (range.reverse ? inside.toReversed() : inside).slice(0, range.limit);
-    expect(ordered.keys(range).map(textOfKey)).toEqual(expected);
+    expect(ordered.keys(range).map((key) => textOfKey(key))).toEqual(expected);
     const total = ordered.total(range.from, range.to);
     const sum = inside.reduce((sum, key) => sum + Number(/^=(.*?);/.exec(model.get(key) ?? "")?.[1] ?? 0), 0);
     expect([total.count, numberOf(total.sums[0])]).toEqual([inside.length, sum]);
