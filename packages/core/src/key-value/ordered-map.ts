@@ -54,13 +54,13 @@ export class SortedRecords implements OrderedMap {
 
   list({ start, end }: Interval, count: number, reverse = false): Entry[] {
     const first = recordKey(this.#kind, start);
-    const nameStart = first.length - start.length;
-    const next = this.#records.walk({ start: first, end: recordKey(this.#kind, end) }, reverse);
+    const interval = { start: first, end: recordKey(this.#kind, end) };
+    const next = this.#records.walk(interval, reverse, first.length - start.length);
     const found: Entry[] = [];
     while (found.length < count) {
       const entry = next();
       if (entry === undefined) break;
-      found.push({ key: entry.key.subarray(nameStart), value: entry.value });
+      found.push(entry);
     }
     return found;
   }

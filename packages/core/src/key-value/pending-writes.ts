@@ -46,9 +46,12 @@ const SEARCH_UNITS = 1;
 /** A walk or a count looks at this many cached entries for one unit of work. */
 const CACHED_ENTRIES_PER_UNIT = 64;
 
-interface CachedEntry {
+interface Write {
   readonly key: Uint8Array;
   readonly value: Uint8Array | undefined;
+}
+
+interface CachedEntry extends Write {
   readonly isWritten: boolean;
   /** Where the sorted tree has the key, if the key was searched. */
   readonly at: Position | undefined;
@@ -123,15 +126,18 @@ export class PendingWrites {
     this.work.units += WORK.write;
   }
 
-  /** Walks the entries of an interval, including pending writes. Its views must not be given to `set`. */
-  walk(interval: Interval, reverse: boolean): Walk {
-    const nextStored = present(this.#sorted, "a sorted tree").walk(interval, reverse);
+  /** As {@link SortedPart.walk}, including pending writes. Its views must not be given to `set`. */
+  walk(interval: Interval, reverse: boolean, sharedBytes = 0): Walk {
+    const nextStored = present(this.#sorted, "a sorted tree").walk(interval, reverse, sharedBytes);
     const step: Walk = () => {
       this.work.units += WORK.key;
       return nextStored();
     };
     this.work.units += SEARCH_UNITS;
-    const written = this.#writtenWithin(interval);
+    const written = this.#writtenWithin(interval).map((each) => ({
+      key: each.key.subarray(sharedBytes),
+      value: each.value,
+    }));
     return written.length === 0 ? step : merged(step, written, reverse ? -1 : 1);
   }
 
@@ -172,10 +178,10 @@ function isLong({ isFound, valueStart, end }: Position): boolean {
 }
 
 /** Lays writes over a walk that ascends for the sign 1, and descends for -1. */
-function merged(nextStored: Walk, written: CachedEntry[], sign: 1 | -1): Walk {
+function merged(nextStored: Walk, written: Write[], sign: 1 | -1): Walk {
   const waiting = written.sort((a, b) => sign * compareBytes(b.key, a.key));
   let stored = nextStored();
-  const orderOf = ({ key }: CachedEntry): number =>
+  const orderOf = ({ key }: Write): number =>
     stored === undefined ? -1 : sign * compareBytes(key, stored.key);
   return () => {
     for (let write = waiting.at(-1); write !== undefined && orderOf(write) <= 0; write = waiting.at(-1)) {

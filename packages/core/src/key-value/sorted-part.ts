@@ -1,10 +1,11 @@
-import { compareBytes } from "../kernel/bytes.ts";
+import { compareBytes, joinBytes } from "../kernel/bytes.ts";
 import { SERVICE_PART } from "../service/storage/entries.ts";
 import type { Entry } from "../state-tree/entries.ts";
 import type { Position, SortedEntries } from "../state-tree/sorted-entries.ts";
 import { Scratch } from "../wire/scratch.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";
 
+const PART = Uint8Array.of(SERVICE_PART);
 const ENTRY = new Scratch(4_096);
 const BOUND = new Scratch(1_024);
 
@@ -14,6 +15,7 @@ export type Walk = () => Entry | undefined;
 /** The store's part of the sorted tree. Its keys lack the byte of the part, and all views are brief. */
 export class SortedPart {
   readonly #tree: SortedEntries;
+  #slab: { bytes: Uint8Array; buffer: ArrayBufferLike; offset: number } | undefined;
 
   constructor(tree: SortedEntries) {
     this.#tree = tree;
@@ -36,18 +38,33 @@ export class SortedPart {
     return this.#tree.total(joined(ENTRY, start), joined(BOUND, end), false).count;
   }
 
-  walk({ start, end }: Interval, reverse: boolean): Walk {
+  /** All keys of the interval begin with the same `sharedBytes` bytes, which the walk leaves out. */
+  walk({ start, end }: Interval, reverse: boolean, sharedBytes: number): Walk {
     let at: Position | null = this.find(reverse ? end : start);
     let isDue = at.isFound && !reverse;
+    const bound = joinBytes(PART, reverse ? start : end);
     return () => {
       if (!isDue) at &&= this.#tree.step(at, reverse);
       isDue = false;
-      if (at === null || at.bytes[at.keyStart] !== SERVICE_PART) return undefined;
-      const key = at.bytes.subarray(at.keyStart + 1, at.valueStart);
-      const isWithin = reverse ? compareBytes(key, start) >= 0 : compareBytes(key, end) < 0;
-      return isWithin ? { key, value: at.bytes.subarray(at.valueStart, at.end) } : undefined;
+      if (at === null || isBelow(at, bound) === reverse) return undefined;
+      const { bytes, keyStart, valueStart } = at;
+      const key = this.#view(bytes, keyStart + 1 + sharedBytes, valueStart);
+      return { key, value: this.#view(bytes, valueStart, at.end) };
     };
   }
+
+  /** Like `subarray`, which would look the buffer up each time, at twice the cost of the view. */
+  #view(bytes: Uint8Array, start: number, end: number): Uint8Array {
+    if (this.#slab?.bytes !== bytes) this.#slab = { bytes, buffer: bytes.buffer, offset: bytes.byteOffset };
+    return new Uint8Array(this.#slab.buffer, this.#slab.offset + start, end - start);
+  }
+}
+
+function isBelow({ bytes, keyStart, valueStart }: Position, bound: Uint8Array): boolean {
+  const length = valueStart - keyStart;
+  for (let i = 0; i < length && i < bound.length; i += 1)
+    if (bytes[keyStart + i] !== bound[i]) return (bytes[keyStart + i] as number) < (bound[i] as number);
+  return length < bound.length;
 }
 
 /** The value at a position. Unless it `isBrief`, it is a copy. */

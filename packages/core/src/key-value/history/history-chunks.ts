@@ -71,7 +71,7 @@ export class HistoryChunks {
       work: this.#writes.work,
       get: (key) => this.#writes.get(key),
       set: (key, value, units) => this.#setIndexRecord(key, value, units),
-      walk: (interval, reverse) => this.#writes.walk(interval, reverse),
+      walk: (...given) => this.#writes.walk(...given),
     };
   }
 
