@@ -242,6 +242,9 @@ test("steps read only the values that the index lacks, and the history has all v
 });
 
 test("steps count as their identity's work, and a renewal behind a waiting write keeps its lease however long they take", () => {
+  const { deletionStepMax } = WORK_LIMITS;
+  onTestFinished(() => void Object.assign(WORK_LIMITS, { deletionStepMax }));
+  Object.assign(WORK_LIMITS, { deletionStepMax: 20_000 });
   const stage = deletingStage();
   expect(send(stage, "bob", txn(put(LAST, 1)), encodeRequest({ type: "keepAlive", lease: 1 }))).toEqual([]);
   expect(round(stage, NOW + 500)).toEqual([]);

@@ -19,6 +19,7 @@ class Store {
   stage: Stage;
   millis = 0;
   restarts = false;
+  takesCheckpoints = false;
   clockOf = (_host: number): number => this.millis;
   readonly #parameters: Partial<Parameters>;
   #timestamp = 0;
@@ -49,6 +50,8 @@ class Store {
     for (let rounds = 0; results === undefined && rounds < 20; rounds += 1) {
       if (this.restarts && rounds === 0)
         this.stage = new Stage(this.#parameters, { service: new KeyValue(), after: this.stage });
+      // A restart takes a checkpoint, on whose moment the shape of the tree depends.
+      else if (this.takesCheckpoints && rounds === 0) this.stage.checkpoint();
       this.millis += 50;
       const readings = [0, 1].map((host) => this.stage.reading(`host ${host}`, this.clockOf(host)));
       [results] = this.stage.execute(...readings);
@@ -93,6 +96,7 @@ test("restarts and statuses change neither the counts nor the pace", () => {
   const [steady, restarted] = [false, true].map((restarts) => {
     const store = new Store({ historyBytesKept: 2 * MIB, retention: { events: 2 * MIB, compacted: 0 } });
     store.restarts = restarts;
+    store.takesCheckpoints = true;
     for (let round = 0; round < 4; round += 1) {
       store.write("ann", 0.125);
       store.write("bob", 1);

@@ -41,7 +41,7 @@ function run(stage: Stage, command: Uint8Array, client = "ann"): string | undefi
 }
 
 /** A put whose entry takes `bytes` in the state. */
-const put = (key: string, bytes: number) => encodePut(key, new Uint8Array(bytes - 7 - key.length));
+const put = (key: string, bytes: number) => encodePut(key, new Uint8Array(bytes - 5 - key.length));
 const statusOf = (stage: Stage) => stage.state.quota.status;
 const report = (stage: Stage, host: number, capacity: number) =>
   stage.reading(`host ${host}`, capacity, { round: DISK_ROUND });
