@@ -59,7 +59,9 @@ function verifierWith(options?: Parameters<typeof withPreparedKeys>[1]): (key: n
   };
   return (key) => {
     const before = count();
-    expect(ed25519.verify(signed.getOrInsertComputed(key, signedBy))).toBe(true);
+    const item = signed.get(key) ?? signedBy(key);
+    signed.set(key, item);
+    expect(ed25519.verify(item)).toBe(true);
     return count() > before;
   };
 }
