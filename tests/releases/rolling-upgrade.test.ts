@@ -46,7 +46,7 @@ async function found(
   return cluster;
 }
 
-/** Restarts one replica at a time with this checkout and these options of `destiny start`, and raises the level. */
+/** Restarts one replica at a time with this checkout and these options of `destiny start`, and raises the level. Returns after the move. */
 async function upgradeAll(upgrade: MixedCluster, cluster: LocalCluster, ...options: string[]): Promise<void> {
   await upgrade.expectService("before the upgrade");
   for (const { id, http } of cluster.genesis.replicas) {
@@ -72,8 +72,15 @@ async function upgradeAll(upgrade: MixedCluster, cluster: LocalCluster, ...optio
   expect(await upgrade.run(CURRENT, "approve", "raise.json", "--dir", "cluster")).toContain(
     "http STAYS OPEN",
   );
-  await upgrade.run(CURRENT, "change", "raise.json", "--dir", "cluster");
+  expect(await upgrade.run(CURRENT, "change", "raise.json", "--dir", "cluster")).toContain(
+    "the data now moves",
+  );
   expect(cluster.genesis.parameters.featureLevel).toBe(NEWEST_FEATURE_LEVEL);
+  await upgrade.waitUntil("the data has moved", async () =>
+    (await statusesOf(cluster)).every(
+      ({ epoch, move }) => epoch?.featureLevel === NEWEST_FEATURE_LEVEL && !move,
+    ),
+  );
   expect(await accessTo(cluster)).toEqual({ keyless: true, newKey: true });
 }
 

@@ -1,4 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import type { StatusReport } from "@destiny/node/observability/status-report";
 import { expect } from "vitest";
@@ -26,6 +27,8 @@ const QUICK: Partial<Parameters> = {
 export interface SceneOptions {
   /** Replicas that suspect quickly if absent. */
   readonly parameters?: Partial<Parameters>;
+  /** The newest level if absent. */
+  readonly featureLevel?: number;
   /** How long a client waits before it tries harder. */
   readonly retryMillis?: number;
 }
@@ -42,8 +45,12 @@ export class FaultScene {
 
   /** One client per replica, and many answers before it begins. */
   static async start(protocol: string, replicas: number, options: SceneOptions = {}): Promise<FaultScene> {
-    const { parameters = QUICK, retryMillis = 200 } = options;
-    const cluster = await TestCluster.start({ protocol, replicas, parameters });
+    const { parameters = QUICK, featureLevel = NEWEST_FEATURE_LEVEL, retryMillis = 200 } = options;
+    const cluster = await TestCluster.start({
+      protocol,
+      replicas,
+      parameters: { ...parameters, featureLevel },
+    });
     try {
       const load = await RecordedLoad.start(cluster, retryMillis);
       await load.more(40 * replicas);

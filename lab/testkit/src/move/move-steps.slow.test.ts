@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { testSeeds } from "../test-scope.ts";
 import { keyOf } from "../time/stage.ts";
 import { RaisedStage } from "./raised-stage.ts";
-import { COLLECTIONS, ledger, STORE, SUBJECTS, type Subject } from "./subjects.ts";
+import { asCommand, COLLECTIONS, ledger, STORE, SUBJECTS, type Subject } from "./subjects.ts";
 
 const RUNS = testSeeds([1]).flatMap((seed) => SUBJECTS.map((subject) => ({ ...subject, seed })));
 
@@ -42,13 +42,14 @@ test.for(RUNS)(
         const client = `client ${random.below(40)}`;
         const commands = Array.from({ length: 8 }, () => drawCommand(subject, random));
         const expected = old.run(client, ...commands);
+        expect(expected.join()).not.toContain("error:");
         for (const each of raised) expect(each.run(client, ...commands)).toEqual(expected);
       }
       steps += Number(steady.move !== undefined);
       for (const each of raised) each.step();
       if (steps === 1) for (const each of raised) each.enterEpoch();
-      restarting.restart();
       expect(restarting.stage.checkpoint().root).toBe(steady.stage.checkpoint().root);
+      restarting.restart();
     }
     expect(steps).toBeGreaterThan(1);
     expect(readAll(restarting, subject)).toEqual(readAll(old, subject));
@@ -61,14 +62,17 @@ test("the order in which a replica has loaded its sessions does not reach the di
     const cluster = new RaisedStage({ ...STORE, size: 1 });
     cluster.raise();
     cluster.step();
-    for (let number = 0; number < 100; number += 1)
-      cluster.run(session(number), STORE.set(0, "x".repeat(number * 9)), STORE.read(0));
+    const call = (number: number, length: number): string[] =>
+      cluster.run(session(number), STORE.set(0, "x".repeat(length)), STORE.read(0));
+    for (let number = 0; number < 100; number += 1) call(number, 0);
     if (restarts) cluster.restart();
     else cluster.stage.checkpoint();
     // Sessions are listed in the order of their arrival, and after a restart in that of their names.
     const { clients } = cluster.stage.state;
-    for (const [client] of clients.groups.recordsOf(keyOf("user"))) clients.assign(client, 0, 1);
-    clients.trimReplies(20_000);
+    const sessions = clients.groups.recordsOf(keyOf("user"));
+    expect(sessions).toHaveLength(100);
+    for (const [client] of sessions) clients.assign(client, 0, 1);
+    for (let number = 0; number < 100; number += 1) call(number, 15 * number);
     return cluster.stage.checkpoint().root;
   });
   expect(roots[0]).toBe(roots[1]);
@@ -144,5 +148,7 @@ test("a service is upgraded in the middle of the move", () => {
 
   while (cluster.stage.state.executor.rounds.hasPacedWork) cluster.step();
   expect(cluster.move).toBeUndefined();
-  expect(cluster.run("client", next.command("highest"))).toEqual(['[500,[["a3",5000],["a0",4000]]]']);
+  expect(cluster.run("client", asCommand(next.command("highest")))).toEqual([
+    '[500,[["a3",5000],["a0",4000]]]',
+  ]);
 });

@@ -6,7 +6,6 @@ import type { Random } from "@destiny/core/kernel/random";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
-import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
 import type { World } from "@destiny/simulator/cluster/world";
 import { SimulatedNodes } from "@destiny/simulator/disk/nodes";
@@ -114,9 +113,10 @@ export class RaisedCluster {
     for (const { checkpoint } of others) deepStrictEqual(checkpoint, first?.checkpoint);
   }
 
-  #submit(commands: Uint8Array[]): void {
-    const operations = commands.map((command) => encodeOperation(OperationKind.Command, command));
-    this.#unjudged.push([this.#client.submit(operations), this.#model.run("client", ...commands)]);
+  #submit(operations: Uint8Array[]): void {
+    const expected = this.#model.run("client", ...operations);
+    ok(!expected.join().includes("error:"), "an operation fails in the model");
+    this.#unjudged.push([this.#client.submit(operations), expected]);
   }
 
   #giveFinalState(): void {

@@ -1,6 +1,5 @@
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { Parameters } from "@destiny/core/parameters";
-import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
 import type { MoveProgress } from "@destiny/core/state-tree/move";
 import { textsOf } from "../time/diary.ts";
@@ -52,10 +51,9 @@ export class RaisedStage {
     this.stage.agree(this.stage.seq);
   }
 
-  /** Returns the results of the commands. Ends rounds only while the client waits for its turn. */
-  run(client: string, ...commands: Uint8Array[]): string[] {
+  /** Returns the results of the operations. Ends rounds only while the client waits for its turn. */
+  run(client: string, ...operations: Uint8Array[]): string[] {
     this.#timestamp += 1;
-    const operations = commands.map((command) => encodeOperation(OperationKind.Command, command));
     let [results] = this.stage.execute(request(client, this.#timestamp, operations));
     while (results === undefined) [results] = this.stage.execute(...this.stage.readings(this.stage.seq));
     return textsOf(results);

@@ -3,10 +3,11 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodeDelete, encodeGet, encodePut } from "@destiny/core/key-value/plain-operations";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
+import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 
-/** A service that maps the numbers below `size` to texts. */
+/** A service that maps the numbers below `size` to texts, and its encoded operations. */
 export interface Subject {
   readonly name: string;
   readonly size: number;
@@ -18,6 +19,7 @@ export interface Subject {
   read(number: number): Uint8Array;
 }
 
+export const asCommand = (body: Uint8Array): Uint8Array => encodeOperation(OperationKind.Command, body);
 const keyOf = (number: number): string => `${["a", "é", "📦"][number % 3]}${number}`;
 
 export const ledger = defineService({
@@ -87,9 +89,9 @@ export const COLLECTIONS: Subject = {
   size: 500,
   length: 4_000,
   create: () => ledger.create(),
-  set: (number, text) => ledger.command("set", [keyOf(number), text]),
-  remove: (number) => ledger.command("remove", keyOf(number)),
-  read: (number) => ledger.command("read", keyOf(number)),
+  set: (number, text) => asCommand(ledger.command("set", [keyOf(number), text])),
+  remove: (number) => asCommand(ledger.command("remove", keyOf(number))),
+  read: (number) => asCommand(ledger.command("read", keyOf(number))),
 };
 
 export const STORE: Subject = {
@@ -97,9 +99,9 @@ export const STORE: Subject = {
   size: 2_000,
   length: 20,
   create: () => new KeyValue(),
-  set: (number, text) => encodePut(keyOf(number), encodeUtf8(text)),
-  remove: (number) => encodeDelete(keyOf(number)),
-  read: (number) => encodeGet(keyOf(number)),
+  set: (number, text) => asCommand(encodePut(keyOf(number), encodeUtf8(text))),
+  remove: (number) => asCommand(encodeDelete(keyOf(number))),
+  read: (number) => encodeOperation(OperationKind.Query, encodeGet(keyOf(number))),
 };
 
 const PLAIN_STATE: Subject = {
@@ -107,19 +109,19 @@ const PLAIN_STATE: Subject = {
   size: 50,
   length: 25_000,
   create: () => list.create(),
-  set: (number, text) => list.command("set", [number, text]),
-  remove: (number) => list.command("remove", number),
-  read: (number) => list.command("read", number),
+  set: (number, text) => asCommand(list.command("set", [number, text])),
+  remove: (number) => asCommand(list.command("remove", number)),
+  read: (number) => asCommand(list.command("read", number)),
 };
 
 const OWN_PAGES: Subject = {
   name: "own pages",
-  size: 1_500,
-  length: 100,
+  size: 400,
+  length: 1_500,
   create: () => new OwnPages(),
-  set: (number, text) => encodeUtf8(JSON.stringify([number, text])),
-  remove: (number) => encodeUtf8(JSON.stringify([number, ""])),
-  read: (number) => encodeUtf8(JSON.stringify([number])),
+  set: (number, text) => asCommand(encodeUtf8(JSON.stringify([number, text]))),
+  remove: (number) => asCommand(encodeUtf8(JSON.stringify([number, ""]))),
+  read: (number) => asCommand(encodeUtf8(JSON.stringify([number]))),
 };
 
 export const SUBJECTS: readonly Subject[] = [COLLECTIONS, STORE, PLAIN_STATE, OWN_PAGES];
