@@ -7,12 +7,14 @@ import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
+import { pagesOf } from "@destiny/core/service/versions/convertible";
 import type { AttachmentState } from "@destiny/core/wire/attachments";
 import { fromHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
+import { z } from "zod";
 import type { AttachmentRow } from "./data-report.ts";
 import { removeMentioned } from "./mentioned-ids.ts";
 import { answerQuestion, type DataSource } from "./read-data.ts";
@@ -78,6 +80,26 @@ test("a reference is found although a command moves it to a part that the search
   Array.from(steps);
   expect([...sought]).toEqual([idOf(0)]);
   expect(source.state.entryWatchers?.size).toBe(0);
+});
+
+test("a reference is found although a command moves it into a binary row that the search has passed", () => {
+  const service = defineService({
+    name: "papers",
+    collections: { papers: collection(z.object({ title: z.string(), file: z.string() })) },
+    commands: { set: ({ papers }, [key, file]: [string, string]) => void papers.set(key, { title: "ü", file }) },
+  }).create();
+  const set = (key: string, file: string) => service.apply(encodeJson(["set", [key, file]]));
+  for (const [key = ""] of filler(100)) set(key, "");
+  service.state.background?.beforeCheckpoint?.();
+  set("z", idOf(1));
+  const sought = new Set([0, 1].map(idOf));
+  const steps = removeMentioned(sought, service.state, () => []);
+  steps.next();
+  set("z", "");
+  set("a", idOf(1));
+  Array.from(steps);
+  expect([...sought]).toEqual([idOf(0)]);
+  expect(Buffer.concat(pagesOf(service.state)).includes(`"${idOf(1)}"`)).toBe(false);
 });
 
 test("a search fails if the state is replaced meanwhile", async () => {

@@ -20,6 +20,7 @@ import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
 import { DATA_LIMITS, type DataQuestion } from "./data-report.ts";
 import { type DataSource, readData } from "./read-data.ts";
+import { allOfStore } from "./store-rows.ts";
 
 const CALLER = "a".repeat(32);
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
@@ -124,8 +125,8 @@ test.for<[Partial<DataQuestion>, string]>([
   expect(() => column(sourceOf(numbers.create()), question)).toThrow(error);
 });
 
-test("a small store lists its keys in order with and without its index, and a look builds no index", () => {
-  const store = new StoreInMemory();
+test.for(["level 9", "level 10"] as const)("a small store of %s lists its keys in order, and a look changes nothing", (stage) => {
+  const store = new StoreInMemory(stage);
   for (const key of ["b", "ac", "aa", "ab"]) store.apply(encodePut(key, Uint8Array.of(0xff)));
   const source = sourceOf(store.service);
   const before = store.dump();
@@ -140,8 +141,8 @@ test("a small store lists its keys in order with and without its index, and a lo
   expect(column(source, { reverse: true })).toEqual(["ac", "ab", "aa"]);
 });
 
-test("a store without an index and with more keys than one scan lists each key once", () => {
-  const store = new StoreInMemory();
+test("a store of level 9 without an index and with more keys than one scan lists each key once", () => {
+  const store = new StoreInMemory("level 9");
   const keys = range(DATA_LIMITS.scannedKeys + 2_000).map(String);
   for (const key of keys) store.apply(encodePut(key, Uint8Array.of(1)));
   const source = sourceOf(store.service);
@@ -150,6 +151,22 @@ test("a store without an index and with more keys than one scan lists each key o
     expect(column(source, { prefix, limit: 1_000 }).sort()).toEqual(
       keys.filter((key) => key.startsWith(prefix)).sort(),
     );
+});
+
+test.for([false, true])("a store shows each key once after each step of the move (with an index: %s)", (isIndexed) => {
+  const store = new StoreInMemory("across the raise");
+  const keys = range(400).map(String).sort();
+  for (const key of keys) store.apply(encodePut(key, Buffer.from(key.padEnd(1_000))));
+  const success = [{ type: "deleteRange", prefix: "none", from: "", to: null, limit: 0 }] as const;
+  if (isIndexed)
+    store.apply(encodeRequest({ type: "transaction", withRevisions: true, compare: [], success, failure: [] }));
+  let steps = 0;
+  for (; store.upgrade(); steps += 1) {
+    expect(column(sourceOf(store.service), { limit: 1_000 })).toEqual(keys);
+    const all = [...allOfStore(new PartEntries(store.tree, Part.Map))];
+    expect(all).toEqual(keys.map((key) => ({ key, value: key.padEnd(1_000) })));
+  }
+  expect(steps).toBeGreaterThan(2);
 });
 
 test("scheduled commands are paged in the order in which they will run", () => {
