@@ -43,7 +43,10 @@ const TIMEOUT = { timeout: 3 * PATIENCE_MILLIS };
 /** The columns are sorted, with the keys first, because a mirror of the history has added some of them later. */
 function tablesIn(database: string): unknown[][][] {
   return TABLES.map((table) => {
-    const columns = select(database, `select '"' || name || '"' from pragma_table_info('${table}') order by name`);
+    const columns = select(
+      database,
+      `select '"' || name || '"' from pragma_table_info('${table}') order by name`,
+    );
     return select(database, `select ${columns.join()} from ${table} order by 1, 2`);
   });
 }
@@ -124,12 +127,12 @@ test(
     const { at } = samples;
     const restore = async (file: string, cluster: string, directory: string): Promise<string> => {
       const origin = ["--from", file, "--cluster", cluster, "--keep-keys"];
-await done("init", ...origin, "--program", at(PROGRAM), "--dir", directory);
+      await done("init", ...origin, "--program", at(PROGRAM), "--dir", directory);
       return directory;
     };
     const before = [at("market.destiny"), at(`${MARKET.name}/client.json`)] as const;
     expect(readFileSync(before[0]).includes(JSON_LINE)).toBe(true);
-  const tables = await tablesOf(samples, ...before);
+    const tables = await tablesOf(samples, ...before);
     expect(tables.map(({ length }) => length)).not.toContain(0);
 
     const moving = await exportInMove(samples, await restore(...before, at("first")));
@@ -174,8 +177,13 @@ test("a mirror and an audit follow a cluster through the raise and the move", TI
   await withCluster(dir, at(PROGRAM), async () => {
     await mirror();
     const [tables, kept] = [tablesIn(database), valuesKept()];
-    const approval = [...KEEP_OPEN, "--accept-over-limit", "spin", ...adminKeysIn(samples, ["acme", "birch", "cedar"])];
- await done("upgrade", "--dir", dir, ...approval);
+    const approval = [
+      ...KEEP_OPEN,
+      "--accept-over-limit",
+      "spin",
+      ...adminKeysIn(samples, ["acme", "birch", "cedar"]),
+    ];
+    await done("upgrade", "--dir", dir, ...approval);
     await exportAfterMove(samples, dir, at("raised.destiny"));
     await mirror();
     expect([tablesIn(database), valuesKept()]).toEqual([tables, kept]);

@@ -86,7 +86,9 @@ test("a reference is found although a command moves it into a binary row that th
   const service = defineService({
     name: "papers",
     collections: { papers: collection(z.object({ title: z.string(), file: z.string() })) },
-    commands: { set: ({ papers }, [key, file]: [string, string]) => void papers.set(key, { title: "ü", file }) },
+    commands: {
+      set: ({ papers }, [key, file]: [string, string]) => void papers.set(key, { title: "ü", file }),
+    },
   }).create();
   const set = (key: string, file: string) => service.apply(encodeJson(["set", [key, file]]));
   for (const [key = ""] of filler(100)) set(key, "");

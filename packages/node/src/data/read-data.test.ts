@@ -125,21 +125,24 @@ test.for<[Partial<DataQuestion>, string]>([
   expect(() => column(sourceOf(numbers.create()), question)).toThrow(error);
 });
 
-test.for(["level 9", "level 10"] as const)("a small store of %s lists its keys in order, and a look changes nothing", (stage) => {
-  const store = new StoreInMemory(stage);
-  for (const key of ["b", "ac", "aa", "ab"]) store.apply(encodePut(key, Uint8Array.of(0xff)));
-  const source = sourceOf(store.service);
-  const before = store.dump();
-  expect(column(source, {})).toEqual(["aa", "ab", "ac", "b"]);
-  expect(column(source, { path: ["b"] }, "value")).toEqual([{ hex: "ff" }]);
-  expect(store.dump()).toEqual(before);
-  const success = [{ type: "deleteRange", prefix: "b", from: "", to: null, limit: 0 }] as const;
-  for (const _ of range(2))
-    store.apply(
-      encodeRequest({ type: "transaction", withRevisions: true, compare: [], success, failure: [] }),
-    );
-  expect(column(source, { reverse: true })).toEqual(["ac", "ab", "aa"]);
-});
+test.for(["level 9", "level 10"] as const)(
+  "a small store of %s lists its keys in order, and a look changes nothing",
+  (stage) => {
+    const store = new StoreInMemory(stage);
+    for (const key of ["b", "ac", "aa", "ab"]) store.apply(encodePut(key, Uint8Array.of(0xff)));
+    const source = sourceOf(store.service);
+    const before = store.dump();
+    expect(column(source, {})).toEqual(["aa", "ab", "ac", "b"]);
+    expect(column(source, { path: ["b"] }, "value")).toEqual([{ hex: "ff" }]);
+    expect(store.dump()).toEqual(before);
+    const success = [{ type: "deleteRange", prefix: "b", from: "", to: null, limit: 0 }] as const;
+    for (const _ of range(2))
+      store.apply(
+        encodeRequest({ type: "transaction", withRevisions: true, compare: [], success, failure: [] }),
+      );
+    expect(column(source, { reverse: true })).toEqual(["ac", "ab", "aa"]);
+  },
+);
 
 test("a store of level 9 without an index and with more keys than one scan lists each key once", () => {
   const store = new StoreInMemory("level 9");
@@ -153,21 +156,26 @@ test("a store of level 9 without an index and with more keys than one scan lists
     );
 });
 
-test.for([false, true])("a store shows each key once after each step of the move (with an index: %s)", (isIndexed) => {
-  const store = new StoreInMemory("across the raise");
-  const keys = range(400).map(String).sort();
-  for (const key of keys) store.apply(encodePut(key, Buffer.from(key.padEnd(1_000))));
-  const success = [{ type: "deleteRange", prefix: "none", from: "", to: null, limit: 0 }] as const;
-  if (isIndexed)
-    store.apply(encodeRequest({ type: "transaction", withRevisions: true, compare: [], success, failure: [] }));
-  let steps = 0;
-  for (; store.upgrade(); steps += 1) {
-    expect(column(sourceOf(store.service), { limit: 1_000 })).toEqual(keys);
-    const all = [...allOfStore(new PartEntries(store.tree, Part.Map))];
-    expect(all).toEqual(keys.map((key) => ({ key, value: key.padEnd(1_000) })));
-  }
-  expect(steps).toBeGreaterThan(2);
-});
+test.for([false, true])(
+  "a store shows each key once after each step of the move (with an index: %s)",
+  (isIndexed) => {
+    const store = new StoreInMemory("across the raise");
+    const keys = range(400).map(String).sort();
+    for (const key of keys) store.apply(encodePut(key, Buffer.from(key.padEnd(1_000))));
+    const success = [{ type: "deleteRange", prefix: "none", from: "", to: null, limit: 0 }] as const;
+    if (isIndexed)
+      store.apply(
+        encodeRequest({ type: "transaction", withRevisions: true, compare: [], success, failure: [] }),
+      );
+    let steps = 0;
+    for (; store.upgrade(); steps += 1) {
+      expect(column(sourceOf(store.service), { limit: 1_000 })).toEqual(keys);
+      const all = [...allOfStore(new PartEntries(store.tree, Part.Map))];
+      expect(all).toEqual(keys.map((key) => ({ key, value: key.padEnd(1_000) })));
+    }
+    expect(steps).toBeGreaterThan(2);
+  },
+);
 
 test("scheduled commands are paged in the order in which they will run", () => {
   const schedule = new Schedule(entries());

@@ -47,7 +47,7 @@ function nodesOf(machine: TreeMachine): Uint8Array[] {
 
 function checked(nodes: readonly Uint8Array[], isEnough = (check: TreeCheck) => check.isDone): TreeCheck {
   const rest = nodes.toReversed();
-  const check = new TreeCheck(digestOf(present(rest.at(-1), "a root")));
+  const check = new TreeCheck(digestOf(present(rest.at(-1), "a root")), () => 1);
   while (!isEnough(check)) check.add(present(rest.pop(), "a further node"));
   return check;
 }

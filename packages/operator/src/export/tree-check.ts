@@ -122,11 +122,12 @@ export class TreeCheck {
   #addPage(node: Page, bytes: Uint8Array): void {
     if (bytes.length !== node.length || node instanceof SortedPage !== (bytes[0] === Leaf.SortedPage))
       throw new DecodeError("a page that its branch describes otherwise");
-    checkPage(bytes);
     const [first, last] = this.#partsIn(bytes);
     this.#lastPart = last;
-    if (NOTED_PARTS.some((part) => first <= part && part <= last))
-      for (const entry of entriesOfPage(new Uint8Array(bytes))) this.#note(entry);
+    const isNoted = NOTED_PARTS.some((part) => first <= part && part <= last);
+    // The digest suffices for a page whose entries nobody reads.
+    if (isNoted || this.#sink !== undefined) checkPage(bytes);
+    if (isNoted) for (const entry of entriesOfPage(new Uint8Array(bytes))) this.#note(entry);
     this.#pageBytes += bytes.length;
     let id = this.#sink?.(bytes) ?? 0;
     for (let parent = this.#openBranches.at(-1); parent !== undefined; parent = this.#openBranches.at(-1)) {
