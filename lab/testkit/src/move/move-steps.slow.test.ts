@@ -1,15 +1,12 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/defining/define-service";
-import { Convertible } from "@destiny/core/service/versions/convertible";
 import { SESSION_BYTES } from "@destiny/core/wire/clients/client-id";
 import { toHex } from "@destiny/core/wire/hex";
 import { expect, test } from "vitest";
 import { testSeeds } from "../test-scope.ts";
 import { keyOf } from "../time/stage.ts";
 import { RaisedStage } from "./raised-stage.ts";
-import { asCommand, COLLECTIONS, ledger, STORE, SUBJECTS, type Subject } from "./subjects.ts";
+import { COLLECTIONS, NEXT_COLLECTIONS, STORE, SUBJECTS, type Subject } from "./subjects.ts";
 
 const RUNS = testSeeds([1]).flatMap((seed) => SUBJECTS.map((subject) => ({ ...subject, seed })));
 
@@ -127,28 +124,16 @@ test("the rows of collections are rewritten only after the move", () => {
 });
 
 test("a service is upgraded in the middle of the move", () => {
-  const next = defineService({
-    name: "ledger",
-    version: 2,
-    previous: ledger,
-    collections: { rows: collection<number>().withIndexes({ byValue: (value) => -value }) },
-    convertEach: { rows: ({ length }) => length },
-    commands: {
-      highest: ({ rows }) => [rows.size, [...rows.index("byValue").entries({ limit: 2 })]],
-    },
-  });
   const cluster = new RaisedStage(COLLECTIONS);
   cluster.raise();
   cluster.run("client", COLLECTIONS.set(3, "x".repeat(5_000)));
   cluster.step();
-  new Convertible(cluster.stage.options.service, [ledger, next]).prepare("2")();
-  cluster.create = () => next.create();
+  NEXT_COLLECTIONS.convert(cluster.stage.options.service);
+  cluster.create = NEXT_COLLECTIONS.create;
   cluster.enterEpoch();
   expect(cluster.move).toBeDefined();
 
   while (cluster.stage.state.executor.rounds.hasPacedWork) cluster.step();
   expect(cluster.move).toBeUndefined();
-  expect(cluster.run("client", asCommand(next.command("highest")))).toEqual([
-    '[500,[["a3",5000],["a0",4000]]]',
-  ]);
+  expect(cluster.run("client", NEXT_COLLECTIONS.highest())).toEqual(['[500,[["a3",5000],["a0",4000]]]']);
 });

@@ -5,6 +5,7 @@ import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
+import { Convertible } from "@destiny/core/service/versions/convertible";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 
 /** A service that maps the numbers below `size` to texts, and its encoded operations. */
@@ -19,10 +20,10 @@ export interface Subject {
   read(number: number): Uint8Array;
 }
 
-export const asCommand = (body: Uint8Array): Uint8Array => encodeOperation(OperationKind.Command, body);
+const asCommand = (body: Uint8Array): Uint8Array => encodeOperation(OperationKind.Command, body);
 const keyOf = (number: number): string => `${["a", "é", "📦"][number % 3]}${number}`;
 
-export const ledger = defineService({
+const ledger = defineService({
   name: "ledger",
   collections: {
     rows: collection<{ text: string; length: number }>()
@@ -38,6 +39,17 @@ export const ledger = defineService({
       [...rows.index("byLength").keys({ reverse: true, limit: 3 })],
       [rows.size, rows.sum("length")],
     ],
+  },
+});
+
+const nextLedger = defineService({
+  name: "ledger",
+  version: 2,
+  previous: ledger,
+  collections: { rows: collection<number>().withIndexes({ byValue: (value) => -value }) },
+  convertEach: { rows: ({ length }) => length },
+  commands: {
+    highest: ({ rows }) => [rows.size, [...rows.index("byValue").entries({ limit: 2 })]],
   },
 });
 
@@ -92,6 +104,13 @@ export const COLLECTIONS: Subject = {
   set: (number, text) => asCommand(ledger.command("set", [keyOf(number), text])),
   remove: (number) => asCommand(ledger.command("remove", keyOf(number))),
   read: (number) => asCommand(ledger.command("read", keyOf(number))),
+};
+
+/** The next version of {@link COLLECTIONS}, whose entries are the lengths of the texts. */
+export const NEXT_COLLECTIONS = {
+  convert: (running: Service): void => new Convertible(running, [ledger, nextLedger]).prepare("2")(),
+  create: (): Service => nextLedger.create(),
+  highest: (): Uint8Array => asCommand(nextLedger.command("highest")),
 };
 
 export const STORE: Subject = {
