@@ -130,7 +130,11 @@ test("spare keys refuse no key and shorten none, stay in their room, and survive
       if (typeof each === "string")
         expect(new Set(scenes.map((scene) => scene.call(each, key).ok)).size).toBe(1);
       else for (const scene of scenes) scene.pass(each * HOUR);
-      if (key % 7 === 0) restarted.restart();
+      if (key % 7 === 0) {
+        restarted.restart();
+        // All replicas take the same checkpoints.
+        steady.stage.checkpoint();
+      }
       const lost = steps.filter(
         (client, old) => plain.has(`${client}`, old) && !steady.has(`${client}`, old),
       );

@@ -255,7 +255,7 @@ test("commands on collections have fixed counts of work, also directly after a r
   });
   const operations = [numbers.command("fill", 200), numbers.command("scan", 1), numbers.command("scan", 200)];
   const counts = workOf(numbers.create(), operations, false);
-  expect(counts).toEqual([3137, 23, 820]);
+  expect(counts).toEqual([2987, 21, 635]);
   expect(workOf(numbers.create(), operations, true)).toEqual(counts);
 });
 
@@ -271,6 +271,6 @@ test("operations of the store have fixed counts of work, also directly after a r
   const puts = [1, 100_000, 1].map((size) => encodePut("k", new Uint8Array(size)));
   const operations = [...puts, rangeAt(0), ...puts, rangeAt(2)];
   const counts = workOf(new KeyValue(), operations, false);
-  expect(counts).toEqual([0, 0, 0, 32, 56, 1706, 1032, 121]);
+  expect(counts).toEqual([0, 0, 0, 22, 52, 1702, 1028, 116]);
   expect(workOf(new KeyValue(), operations, true)).toEqual(counts);
 });

@@ -131,14 +131,14 @@ test("the replica's store may use the clock while a command reads from it", () =
   const tree = new StateTree(new HotNodes(digestOf, new MemoryNodes()));
   const entries = new PartEntries(tree, Part.Map);
   service.state.moveInto?.(entries);
-  service.apply(defined.command("write"));
-  const ordered = entries.ordered!;
-  const get = ordered.get.bind(ordered);
+  const sorted = tree.sortedEntries!;
+  const find = sorted.find.bind(sorted);
   const times: number[] = [];
-  ordered.get = (key) => {
+  sorted.find = (...given) => {
     times.push(Date.now());
-    return get(key);
+    return find(...given);
   };
+  service.apply(defined.command("write"));
   expect(decodeJson(service.apply(defined.command("read")))).toBe(1);
   expect(times).not.toEqual([]);
 });

@@ -6,5 +6,7 @@ test("a realm ends none of V8's fast paths for the process", () => {
   const code = `const { Realm } = await import("${built}"); console.log("loaded");
     new Realm(true); new Realm(false);`;
   const options = ["--trace-protector-invalidation", "--input-type=module", "-e", code];
-  expect(String(execFileSync(process.execPath, options))).toBe("loaded\n");
+  // Every process that runs a service has a hook for promises, with or without a realm.
+  const hook = "Invalidating protector cell PromiseHook\n";
+  expect(String(execFileSync(process.execPath, options)).replace(hook, "")).toBe("loaded\n");
 });

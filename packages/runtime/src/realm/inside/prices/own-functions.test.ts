@@ -51,7 +51,7 @@ test("a new member of the context is charged by its value, and a listed one coun
 
 test("the guard sees each collection, index and iterator, and each member of the context", () => {
   const stored = { index: () => stored, keys: () => [].values() };
-  Object(collectionHandle("rows", stored as never, { running: 1 }))
+  Object(collectionHandle("rows", { stored } as never, { running: 1 }))
     .index("a")
     .keys();
   const origins = guard.priceMembers.mock.calls.map(([origin]) => origin);
