@@ -1,7 +1,7 @@
 import { compareBytes, joinBytes } from "../kernel/bytes.ts";
-import { SERVICE_PART } from "../service/storage/entries.ts";
 import type { Entry } from "../state-tree/entries.ts";
 import type { Position, SortedEntries } from "../state-tree/sorted-entries.ts";
+import { SERVICE_PART } from "../state-tree/tree-content.ts";
 import { Scratch } from "../wire/scratch.ts";
 import { type Interval, NO_BYTES } from "./bytes.ts";
 

@@ -5,6 +5,9 @@ import type { SortedEntries } from "./sorted-entries.ts";
 /** The part of the state that has the entries of `Entries.ordered`. Only its values have amounts. */
 export const ORDERED_PART = 15;
 
+/** The byte before a service's keys in the state tree. */
+export const SERVICE_PART = 4;
+
 /** The entries of a `StateTree`, in the form of one feature level. The first byte of a key names its part. */
 export interface TreeContent extends Pick<Entries, "get" | "put" | "delete" | "entries"> {
   /** The root of all nodes. It is read at each capture. */

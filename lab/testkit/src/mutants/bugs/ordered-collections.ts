@@ -6,7 +6,10 @@ const COLLECTIONS = "packages/core/src/service/collections";
 const QUOTA = "packages/core/src/replica/state/quota";
 const SIMULATED = { source, callers: true };
 
-const TREE_MODEL = { source, test: [`${TREE}/sorted/sorted-tree.slow.test.ts`, "equals a sorted map"] as const };
+const TREE_MODEL = {
+  source,
+  test: [`${TREE}/sorted/sorted-tree.slow.test.ts`, "equals a sorted map"] as const,
+};
 
 const testedBy = (name: string) => ({
   source,

@@ -1,17 +1,15 @@
 import type { Digest } from "../../kernel/ids.ts";
-import { CATALOG_NAME } from "../../service/collections/changes.ts";
-import { RowReader } from "../../service/collections/rows/row-reader.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import { hasSortedTree, isBranchRecord } from "../../state-tree/node-formats.ts";
 import { type FurtherKeys, verifyProof } from "../../state-tree/proof.ts";
 import { orderedKeyOf } from "../../state-tree/text-keys.ts";
 import { ORDERED_PART } from "../../state-tree/tree-content.ts";
+import { CATALOG_ENTRY, isRowName, jsonOfRow } from "../../traits/stored-rows.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { rootFromPath } from "../../wire/merkle.ts";
 import { type Anchor, pageLeaf } from "../../wire/peers/anchor.ts";
 import { CheckpointProof } from "../../wire/peers/progress.ts";
 import { DecodeError, Reader } from "../../wire/reader.ts";
-import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 import type { Hash } from "../../wire/value.ts";
 import { Writer } from "../../wire/writer.ts";
 import { Part, partKey } from "../state/tree/tree-parts.ts";
@@ -21,9 +19,7 @@ import type { TreeSnapshot } from "./transfer/tree-snapshot.ts";
 const BRANCHES_MAX = 64;
 /** While the state moves, a key has three places beside the first, and the catalog has two. */
 const FURTHER_NODES_MAX = 5 * BRANCHES_MAX;
-const CATALOG_KEY = partKey(Part.Map, encodeUtf8(CATALOG_NAME));
-/** The first of these bytes in a name ends the name of a collection. The key of an entry follows a colon. */
-const NAME_ENDS = { colon: 0x3a, numberSign: 0x23 } as const;
+const CATALOG_KEY = partKey(Part.Map, CATALOG_ENTRY);
 
 /**
  * An entry of the replicated state at a stable checkpoint, with a proof that the cluster's public keys
@@ -64,14 +60,7 @@ function keysInTree(key: Uint8Array): Uint8Array[] {
 
 /** From feature level 10 on, a row can only be read with the layouts in the catalog. */
 function catalogFor(key: Uint8Array): FurtherKeys {
-  return ([, row], root) =>
-    row !== undefined && collectionIn(key) !== undefined && hasSortedTree(root) ? [CATALOG_KEY] : [];
-}
-
-/** The collection of an entry with this name; undefined for the other names that collections store. */
-function collectionIn(name: Uint8Array): Uint8Array | undefined {
-  const end = name.findIndex((byte) => byte === NAME_ENDS.colon || byte === NAME_ENDS.numberSign);
-  return name[end] === NAME_ENDS.colon ? name.subarray(0, end) : undefined;
+  return ([, row], root) => (row !== undefined && isRowName(key) && hasSortedTree(root) ? [CATALOG_KEY] : []);
 }
 
 export function encodeProvenEntry({ checkpoint, part, nodes }: ProvenEntry): Uint8Array {
@@ -119,7 +108,5 @@ export function openProvenEntry(
   if (rootFromPath(root, { index: 1, count: 2 }, [part], hash) !== checkpoint.root)
     throw new DecodeError("a proof of another checkpoint");
   const [inMap, row, ...catalog] = verifyProof(nodes, keysInTree(key), { root, hash }, catalogFor(key));
-  const collection = collectionIn(key);
-  if (row === undefined || collection === undefined || catalog.length === 0) return row ?? inMap;
-  return new RowReader(catalog[0]).decode(decodeUtf8(collection), row).json;
+  return row === undefined || catalog.length === 0 ? (row ?? inMap) : jsonOfRow(key, row, catalog[0]);
 }

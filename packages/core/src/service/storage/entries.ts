@@ -15,9 +15,6 @@ export const VALUE_BYTES_MAX: number = LIMITS.resultBytesMax - 64;
  */
 export const RESERVED = 0xff;
 
-/** The byte before a service's keys in the state tree. */
-export const SERVICE_PART = 4;
-
 /** A message shows at most this many characters of a key, because the text of an outcome is limited. */
 const SHOWN_MAX = 60;
 

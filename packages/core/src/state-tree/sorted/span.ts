@@ -1,10 +1,9 @@
-/** Below this length, a loop copies bytes faster than a view can be made. */
-const LOOPED_BYTES_MAX = 48;
+import { type ByteRange, copyRange } from "../../wire/byte-ranges.ts";
 
 const NO_BYTES = new Uint8Array(0);
 
 /** Some bytes of an array. Unlike a view, a span can be set again, so the hot path makes none. */
-export class Span {
+export class Span implements ByteRange {
   bytes: Uint8Array = NO_BYTES;
   start = 0;
   end = 0;
@@ -29,9 +28,7 @@ export class Span {
   }
 
   copyTo(target: Uint8Array, at: number): void {
-    const { bytes, start, end } = this;
-    if (end - start > LOOPED_BYTES_MAX) target.set(end - start === bytes.length ? bytes : this.view(), at);
-    else for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = bytes[from] as number;
+    copyRange(this, target, at);
   }
 
   /** How many first bytes equal those of another array between two offsets. */

@@ -1,7 +1,7 @@
 import type { PagedState } from "../../../service/interface/service.ts";
-import { SERVICE_PART } from "../../../service/storage/entries.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import type { ORDERED_PART } from "../../../state-tree/tree-content.ts";
+import { SERVICE_PART } from "../../../state-tree/tree-content.ts";
 import { writeClient } from "../../../wire/clients/client-id.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
