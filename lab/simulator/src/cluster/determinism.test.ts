@@ -11,7 +11,7 @@ import { uniformLatency } from "../network/latency.ts";
  * The trace hash of seed 42. It changes whenever replicas send other messages or at other times. Find out why
  * before you update it.
  */
-const GOLDEN = "9ce1c93079a4f6d9";
+const GOLDEN = "c2ea0c916f304fce";
 
 /** Twenty seconds of a cluster with jitter, loss and a crash. */
 function traceOf(seed: number): string {

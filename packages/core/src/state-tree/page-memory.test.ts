@@ -86,7 +86,7 @@ const step = fc.record({
   length: fc.constantFrom(1, 256, 257, 3_000, 4_000, 4_096, 4_097, 8_193),
 });
 
-test("no page loses its bytes or shares them, and a view lasts until the frames are reused", () => {
+test("no page loses its bytes or shares them, and a view lasts until the frames are reused", async () => {
   let moves = 0;
   const property = fc.property(fc.array(step, { minLength: 25, maxLength: 25 }), (steps) => {
     const memory = newMemory();
@@ -134,7 +134,7 @@ test("no page loses its bytes or shares them, and a view lasts until the frames 
     }
   });
 
-  fc.assert(property, { numRuns: 30 });
+  await fc.assert(property, { numRuns: 30 });
 
   expect(moves).toBeGreaterThan(100);
 });
