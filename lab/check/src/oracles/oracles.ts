@@ -154,6 +154,7 @@ function modelOf(
     isGenuine: (request) => genuine.has(request),
     isRequested: (reassignment) => genuine.hasReassignment(reassignment),
     clientsMax: parameters.clientsMax,
+    level: parameters,
     members,
     isApproval: (approval, replacement) => isApproval(harness, approval, replacement),
     epoch: context?.epoch,

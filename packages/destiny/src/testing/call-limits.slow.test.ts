@@ -6,7 +6,7 @@ test("testService applies the limit to accesses, and an upgrade's check applies 
   const tested = testService(first);
   const client = tested.client("ann");
   await client.read(100);
-  await expect(client.read(500)).rejects.toThrow(/limit of 1000 units/);
+  await expect(client.read(2_000)).rejects.toThrow(/limit of 1000 units/);
   for (const value of [1, 100_000]) await client.put(value);
   await expect(async () => tested.upgrade(second)).rejects.toThrow(/"100000".*limit of 1000 units/);
 });

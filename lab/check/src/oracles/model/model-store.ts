@@ -54,6 +54,7 @@ export class ModelStore {
   #schedule: { readonly at: number; readonly lease: number }[] = [];
   #granted = 0;
   #isIndexed = false;
+  #isMoving = false;
   #history: ModelHistory | null = null;
   readonly #played: PlayedService | undefined;
 
@@ -87,6 +88,17 @@ export class ModelStore {
     const result = this.#request(request, caller, operation[0] === OperationKind.Query);
     if (result === null) return null;
     return result === "refused" ? REFUSED : done(encodeResult(result));
+  }
+
+  /** To be called when an epoch has the sorted tree, in which a range needs no index. A raised state has to move first. */
+  useSortedTree(isRaised: boolean): void {
+    if (isRaised) this.#isMoving = true;
+    else this.#isIndexed = true;
+  }
+
+  /** The stores of campaigns are so small that they move in one round. */
+  endRound(): void {
+    this.#isIndexed ||= this.#isMoving;
   }
 
   /** Runs the scheduled commands that are due. */

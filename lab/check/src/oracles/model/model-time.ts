@@ -281,6 +281,7 @@ export class ModelTime {
     this.#owesRound = false;
     this.#beginRound();
     this.#store.runScheduled(this.#leaseTime);
+    this.#store.endRound();
     return true;
   }
 

@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { type Level, rulesOf } from "@destiny/core/kernel/rules";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
@@ -62,6 +63,8 @@ export interface SequentialModelOptions {
   readonly epoch?: ModelEpoch | undefined;
   /** Gets the operations in the place of the model of the store. Replies are then not judged here. */
   readonly played?: PlayedService | undefined;
+  /** Of the epoch; the oldest if absent. */
+  readonly level?: Level;
   /** The model of the previous epoch, whose state this model takes over. */
   readonly previous?: SequentialModel | undefined;
 }
@@ -82,6 +85,7 @@ export class SequentialModel implements Observer {
     this.#options = options;
     this.store = previous?.store ?? new ModelStore(options.played);
     this.time = previous?.time ?? new ModelTime(this.store, time);
+    if (rulesOf(options.level).oneTree) this.store.useSortedTree(previous !== undefined);
     if (previous === undefined) return;
     this.clients = previous.clients;
     this.#answers = previous.#answers;

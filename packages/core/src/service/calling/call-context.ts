@@ -9,7 +9,7 @@ import { applyToCopy } from "../values/constraints/direct-checks.ts";
 import { StateOutsideCommandError } from "../values/data-errors.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countSize } from "../values/function-guard.ts";
-import { countedJsonOf } from "../values/json-writer.ts";
+import { pooledJsonOf } from "../values/json-writer.ts";
 import { copyData, encodeWrapped, readData } from "../values/plain-data.ts";
 import type { StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
@@ -134,7 +134,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
       const invocation = this.#invocationFor("emit");
       const readers = readersOf(options, this.#declaredRoles, invocation);
       const { events, taggedVersion, oldestReader } = this.#declarationsFor("emit");
-      const json = countedJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
+      const json = pooledJsonOf(eventData(events, type, data), tagOfVersion(taggedVersion));
       const event = { type, key: NO_KEY, data: withOldestReader(notedOutput(json), oldestReader?.(type)) };
       invocation.emit(readers === undefined ? event : { ...event, readers });
     };

@@ -253,6 +253,18 @@ test("emptying a table from its front takes work in proportion to its size", () 
   expect(large).toBeLessThan(11 * small);
 });
 
+test("getting a held value again counts no work, however long its key is", () => {
+  const [once, often] = [1, 500].map((times) => {
+    const read = ({ notes }: Collections<{ notes: ReturnType<typeof collection<object>> }>) => {
+      notes.set("k".repeat(900), {});
+      for (let done = 0; done < times; done += 1) notes.get("k".repeat(900));
+    };
+    const notes = { name: "notes", collections: { notes: collection() }, commands: { read } };
+    return call(buildService(notes as never).create(), "read");
+  });
+  expect([often, once?.result]).toEqual([once, null]);
+});
+
 test.each(["get", "has", "count", "page"] as const)("a long key or bound of %s counts as work", (method) => {
   const read = ({ notes }: { notes: Record<typeof method, (given: unknown) => unknown> }) => {
     const long = "é".repeat(320_000);

@@ -115,7 +115,7 @@ export interface Invocation {
    * again later.
    */
   now(): number;
-  /** Emits a copy of an event. Throws in a query, and if a limit on events is exceeded. */
+  /** Emits an event. Throws in a query, and if a limit on events is exceeded. */
   emit(event: ServiceEvent): void;
   /**
    * Schedules `command`: it is passed to `Service.apply` once, when the agreed time has reached `at`. Throws

@@ -56,15 +56,12 @@ export function ownedJsonOf(data: CheckedData): Uint8Array {
   return (write(data, "", TEXT_BYTES_MAX, SIZE_STEPS.writtenByte) as Uint8Array).slice();
 }
 
-/** As {@link briefJsonOf}, as work of the running call and with a `suffix` of ASCII. */
-export function countedJsonOf(data: CheckedData, suffix: string): Uint8Array {
-  return write(data, suffix, TEXT_BYTES_MAX, SIZE_STEPS.writtenByte) as Uint8Array;
+/** As {@link briefJsonOf}, as work of the running call, with a `suffix` of ASCII and in {@link pooledBytes}. */
+export function pooledJsonOf(data: CheckedData, suffix: string): Uint8Array {
+  return jsonWithin(TEXT_BYTES_MAX, data, suffix) as Uint8Array;
 }
 
-/**
- * As {@link countedJsonOf}, in {@link pooledBytes}. Of JSON above `bytesMax`, only the size is returned, and little is
- * held in memory.
- */
+/** As {@link pooledJsonOf}. Of JSON above `bytesMax`, only the size is returned, and little is held in memory. */
 export function jsonWithin(bytesMax: number, data: CheckedData, suffix = ""): Uint8Array | number {
   const json = write(data, suffix, bytesMax, SIZE_STEPS.writtenByte);
   if (typeof json === "number") return json;

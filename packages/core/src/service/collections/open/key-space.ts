@@ -111,9 +111,10 @@ export class KeySpace implements KeySet {
     return entry;
   }
 
-  /** As {@link open}, counted as a read. */
+  /** As {@link open}, counted as a read unless the command holds the entry's value. */
   read(given: OpenEntry): OpenEntry {
     const entry = this.open(given);
+    if (entry.held !== null) return entry;
     const isFirstUse = entry === given && entry.written === null;
     this.#call.work.units += (isFirstUse ? WORK.read : 0) + sizeOf(given) / WORK.scannedBytesPerUnit;
     return entry;
