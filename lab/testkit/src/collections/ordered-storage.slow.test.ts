@@ -124,7 +124,9 @@ test.each([
       for (const stored of [filling(200), filling(210)]) {
         const before = [readAll(replica), replica.quota.bytes, replica.quota.shares[0]?.bytes];
         expect(replica.write([...ROWS, ["0000", 7], ["0001", null]])).toContain(`exceed its ${limit}`);
+        // A restart takes a checkpoint, which writes to the tree.
         if (restarts) replica.restart(SUMMED);
+        else replica.stage.checkpoint();
         expect([readAll(replica), replica.quota.bytes, replica.quota.shares[0]?.bytes]).toEqual(before);
         expect(replica.write(stored)).toBe("null");
       }

@@ -75,6 +75,8 @@ function open(parameters: Partial<Parameters> = {}, create: () => Service = () =
   const start = (after?: Stage) =>
     new Stage(parameters, { service: create(), overrides: { clientPolicy }, ...(after && { after }) });
   const stage = start();
+  // The twin's first restart takes a checkpoint of the empty state, which writes to the tree.
+  stage.checkpoint();
   let twin = start();
   let timestamp = 0;
   const step = (...requests: ReturnType<typeof request>[]): boolean[] => {

@@ -3,6 +3,7 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodeDelete, encodePut } from "@destiny/core/key-value/plain-operations";
 import type { Parameters } from "@destiny/core/parameters";
 import type { ClientPolicy } from "@destiny/core/replica/state/clients/client-policy";
+import { CHARGE_BYTES } from "@destiny/core/replica/state/quota/charges";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -212,7 +213,11 @@ test("a scheduled command of a caller at its limit runs in time, and scheduled c
   cluster.fill("ann");
   for (const at of range(30)) cluster.run("ann", rows.command("later", [`late ${at}`, ROW]));
   for (const _ of range(5)) cluster.stage.agree(NOW + 2_000);
-  expect(cluster.stage.state.time.scheduled).toBe(30 - 13);
+  expect(cluster.stage.state.time.scheduled).toBe(30 - 12);
+  // They stop within one row of one and a half parts. A part is half of the reserve.
+  const left = 1.5 * (QUOTA / 16) - (cluster.status.reserve?.parties[0]?.bytes ?? 0);
+  expect(left).toBeGreaterThanOrEqual(0);
+  expect(left).toBeLessThan(ROW + CHARGE_BYTES.record);
   expect(cluster.used).toBeLessThan(0.97);
 });
 
@@ -267,7 +272,11 @@ test("after any writes, a restarted replica has the same state, and deleting the
     const both = range(2).map(() => new Cluster(FOUR, { quotaBytes: 100_000 }, () => new KeyValue()));
     for (const cluster of both) cluster.run("beta/0", encodePut("base", new Uint8Array(45_000)));
     for (const [name, key, length, restarts] of writes) {
-      if (restarts) both[1]?.restart();
+      if (restarts) {
+        // A restart takes a checkpoint, which writes to the tree.
+        both[0]?.stage.checkpoint();
+        both[1]?.restart();
+      }
       const command = length === null ? encodeDelete(`${key}`) : encodePut(`${key}`, new Uint8Array(length));
       expect(both[0]?.run(name, command)).toBe(both[1]?.run(name, command));
     }

@@ -42,6 +42,8 @@ function run(stage: Stage, command: Uint8Array, client = "ann"): string | undefi
 
 /** A put whose entry takes `bytes` in the state. */
 const put = (key: string, bytes: number) => encodePut(key, new Uint8Array(bytes - 5 - key.length));
+/** A put whose entry takes `bytes` of a share, which counts the same overhead at all feature levels. */
+const owned = (key: string, bytes: number) => encodePut(key, new Uint8Array(bytes - 7 - key.length));
 const statusOf = (stage: Stage) => stage.state.quota.status;
 const report = (stage: Stage, host: number, capacity: number) =>
   stage.reading(`host ${host}`, capacity, { round: DISK_ROUND });
@@ -147,11 +149,11 @@ test.each([1, 300])(
 test("a share limits only its identity, outlasts a restart, and is freed by another identity's delete but not by an overwrite", () => {
   const parameters = { shareBytes: 5_000, shares: { [toHex(keyOf("ann"))]: 1_000 } };
   const first = store(parameters);
-  expect([run(first, put("a", 1_000)), run(first, put("b", 4_000), "bob")]).toEqual(["ok", "ok"]);
+  expect([run(first, owned("a", 1_000)), run(first, owned("b", 4_000), "bob")]).toEqual(["ok", "ok"]);
   const stage = store(parameters, { after: first });
-  expect([run(stage, put("c", 1_001), "bob"), run(stage, put("a", 999), "bob")]).toEqual(["share", "ok"]);
-  expect(run(stage, put("c", 10))).toBe("share");
-  expect([run(stage, encodeDelete("a"), "bob"), run(stage, put("c", 10))]).toEqual(["ok", "ok"]);
+  expect([run(stage, owned("c", 1_001), "bob"), run(stage, owned("a", 999), "bob")]).toEqual(["share", "ok"]);
+  expect(run(stage, owned("c", 10))).toBe("share");
+  expect([run(stage, encodeDelete("a"), "bob"), run(stage, owned("c", 10))]).toEqual(["ok", "ok"]);
   expect(statusOf(stage).shares).toMatchObject([{ bytes: 10, shareBytes: 1_000 }]);
 });
 
