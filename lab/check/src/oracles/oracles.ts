@@ -1,4 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import { rulesOf } from "@destiny/core/kernel/rules";
 import type { RulebookContext } from "@destiny/core/ordering/orderer";
 import { identityOf, sessionOf } from "@destiny/core/wire/clients/client-id";
 import { Request } from "@destiny/core/wire/clients/request";
@@ -164,6 +165,8 @@ function modelOf(
     time: {
       hostKeys: harness.clockKeys,
       hasOtherRounds: harness.plan.applications !== true || harness.played?.hasBackgroundWork,
+      hasOneTree: rulesOf(parameters).oneTree,
+      isMoving: (replica) => harness.status(replica).move !== undefined,
       readingsNeeded: majorities.faulty + 1,
       batchEpoch: context?.epoch.number ?? 0,
       pipeline: parameters.pipeline,

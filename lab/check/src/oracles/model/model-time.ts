@@ -55,6 +55,10 @@ export interface ModelTimeOptions {
   readonly batchEpoch: number;
   /** Whether replicas also run rounds for work that the model does not know. */
   readonly hasOtherRounds?: boolean | undefined;
+  /** Whether the epoch's feature level has one tree. A raise to that level begins the move of the data. */
+  readonly hasOneTree?: boolean;
+  /** Whether a replica that has just ended a round has data left to move. The model takes this as given. */
+  readonly isMoving?: (replica: ReplicaId) => boolean;
   /** f + 1. */
   readonly readingsNeeded: number;
   /** How many requests of one client may wait; any number if absent. */
@@ -97,6 +101,8 @@ export class ModelTime {
   #hasTime = false;
   /** Whether a batch has run scheduled commands, so that a round must follow. */
   #owesRound = false;
+  /** Whether the move of the data after a raise needs rounds (docs/adr/state.md). */
+  #isMoving = false;
   readonly #store: ModelStore;
   #options: ModelTimeOptions;
   readonly #readings = new Map<ReplicaId, Reading>();
@@ -133,6 +139,7 @@ export class ModelTime {
    * round begins.
    */
   enterEpoch(options: ModelTimeOptions): void {
+    this.#isMoving ||= options.hasOneTree === true && this.#options.hasOneTree === false;
     this.#options = options;
     this.#isRoundNew = false;
     if (this.#timestamps.size > 0) this.#beginRound();
@@ -169,10 +176,14 @@ export class ModelTime {
     );
     const elapsed = operation.length === READING_BYTES ? clock - this.#offset : u48(viewOf(operation), 13);
     const reading = { clock, offset: clock - elapsed };
-    const isWanted = this.#waiting.length > 0 || this.#requests.turns.wantsRound || this.#isDue(reading);
+    const isWanted = this.#waiting.length > 0 || this.#wantsRoundWithoutTime || this.#isDue(reading);
     if (round !== this.round || !isWanted) return;
     this.#readings.set(replica, reading);
     this.#hasNewReading = true;
+  }
+
+  get #wantsRoundWithoutTime(): boolean {
+    return this.#requests.turns.wantsRound || this.#isMoving;
   }
 
   /** Whether the scheduled commands need a round at this reading. */
@@ -238,11 +249,12 @@ export class ModelTime {
     return [];
   }
 
-  /** Ends an entry. Returns the deferred requests that end in the entry. */
-  endEntry(): readonly ModelRun[] {
+  /** Ends an entry, which `replica` has executed first. Returns the deferred requests that end in the entry. */
+  endEntry(replica: ReplicaId): readonly ModelRun[] {
     this.#isRoundNew = false;
     const { turns } = this.#requests;
     const hasRoundEnded = this.#endRound();
+    if (hasRoundEnded) this.#isMoving &&= this.#options.isMoving?.(replica) === true;
     turns.repay(hasRoundEnded);
     const ended: ModelRun[] = [];
     for (const waiting of hasRoundEnded ? [...this.#waiting] : [])
@@ -285,11 +297,11 @@ export class ModelTime {
     return true;
   }
 
-  /** Enough readings end a round without a time if turns need the round, and nothing needs the time. */
+  /** Enough readings end a round without a time if turns or the move need it, and nothing needs the time. */
   #acceptsDisagreement(): boolean {
-    const { turns } = this.#requests;
-    const hasTurns = turns.waiting.size > 0;
-    if (this.#readings.size < this.#options.readingsNeeded || !(hasTurns || turns.wantsRound)) return false;
+    const hasTurns = this.#requests.turns.waiting.size > 0;
+    if (this.#readings.size < this.#options.readingsNeeded) return false;
+    if (!(hasTurns || this.#wantsRoundWithoutTime)) return false;
     if (this.#waiting.some(({ hasAsked }) => hasAsked || !hasTurns)) return false;
     return ![...this.#readings.values()].some((reading) => this.#isDue(reading));
   }

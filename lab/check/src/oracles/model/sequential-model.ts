@@ -119,7 +119,7 @@ export class SequentialModel implements Observer {
       this.#request(batch, request);
       if (epoch?.hasEnded === true) return epoch.cut(requests.slice(index + 1));
     }
-    this.#endAll(batch, this.time.endEntry());
+    this.#endAll(batch, this.time.endEntry(replica));
   }
 
   replied(replica: ReplicaId, reply: Reply): void {
