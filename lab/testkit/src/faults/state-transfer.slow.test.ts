@@ -254,14 +254,14 @@ const DIFFERENT = TESTED_PROTOCOLS.filter(({ name }) => ["destiny", "single-pbft
 test.each(DIFFERENT)("$name: a source that vanishes when almost all has come is replaced", (protocol) => {
   const name = protocol.name;
   const n = smallest(protocol);
-  const whole = new Scene(name, n).outrun(8 * SECOND);
+  const whole = new Scene(name, n).outrun(14 * SECOND);
   whole.comeBack(true);
   whole.expectRejoined();
   const answers = whole.received(StatePages).length;
   const bytes = bytesOf(whole.received(StatePages));
   expect(answers).toBeGreaterThan(8);
 
-  const scene = new Scene(name, n).outrun(8 * SECOND);
+  const scene = new Scene(name, n).outrun(14 * SECOND);
   let left = answers - 2;
   scene.tamper(({ message }) => {
     if (!(message instanceof StatePages)) return message;
@@ -328,11 +328,12 @@ test("a checkpoint that is being fetched is kept, however many newer ones come m
 test("a newer state needs only what is new, when nobody has the old one any more", () => {
   const scene = new Scene("destiny", 5).outrun(8 * SECOND);
   scene.comeBack(true);
-  let answered = 0;
+  const arrived: StatePages[] = [];
   scene.cluster.drop(({ to, message }) => {
     if (to !== scene.late || !(message instanceof StatePages)) return false;
-    answered += 1;
-    return answered > 10;
+    if (bytesOf(arrived) > 40 * COMMAND_BYTES) return true;
+    arrived.push(message);
+    return false;
   });
   scene.cluster.run(8 * SECOND);
   expect(scene.isFetching).toBe(true);
@@ -344,10 +345,12 @@ test("a newer state needs only what is new, when nobody has the old one any more
   scene.load(3 * SECOND);
   scene.cluster.run(5 * SECOND);
   scene.cluster.release();
-  const before = scene.cluster.sent.length;
+  const before = scene.received(StatePages).length;
   scene.expectRejoined();
-  const later = scene.cluster.sent.slice(before).filter(({ message }) => message instanceof StatePages);
+  const later = scene.received(StatePages).slice(before);
   expect(later.length).toBeGreaterThan(0);
+  // The state has about 130 commands, of which 40 have arrived before.
+  expect(bytesOf(later)).toBeLessThan(100 * COMMAND_BYTES);
   const state = scene.cluster.replica(scene.late).status();
   expect(state.executed).toBeGreaterThan(0);
 });
