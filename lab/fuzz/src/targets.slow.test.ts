@@ -11,11 +11,12 @@ const UNFUZZED = [
   "core/key-value/index-entry: decodeIndexEntry",
   "core/key-value/pending-deletion: decodeDeletion",
   "core/replica/execution/time/time-record: decodeTime",
-  "core/service/collections/stored-entry: decodeEntry",
+  "core/service/collections/level-9/text-entry: decodeEntry",
   "core/service/plain-state/state-json: decodeStateJson",
   // A target reaches these through their callers, or has the decoder that they call.
   "core/replica/state/events/event-questions: decodeAll",
   "core/replica/checkpoints/transfer/tree-collecting: decodeCertified",
+  "core/wire/range-views: decodeRange",
   "signer/journal/journal-record: decodeRecord",
   "signer/journal/record-content: decodeContent",
   "operator/history/audit-pages: decodeStoredRecord",
