@@ -26,6 +26,8 @@ import type { ReplayNodes } from "./replay-nodes.ts";
 
 const EMPTY_ORDERER_PART: Uint8Array = new Uint8Array(0);
 const LIKELY_CAUSES_TEXT = "The service is not the one that the replicas ran, or is not deterministic.";
+const AFTER_EDIT_TEXT =
+  "If a collection has got a schema without a new version, begin at a later export with --from.";
 
 export type ReplayOptions = Omit<ExecutionStateOptions, "self" | "replies" | "push" | "onResults">;
 
@@ -150,7 +152,7 @@ export class Replay {
       const message =
         "The state after this slot is not the certified one, although all results are. " +
         `A command in the slots ${this.#lastCheckpointSlot + 1} to ${seq} has changed the state or emitted events differently` +
-        `${this.#lastCheckpointSlot === 0 ? ", or the initial state differs" : ""}. ${LIKELY_CAUSES_TEXT}`;
+        `${this.#lastCheckpointSlot === 0 ? ", or the initial state differs" : ""}. ${LIKELY_CAUSES_TEXT} ${AFTER_EDIT_TEXT}`;
       return { kind: "state", message, slot: seq };
     }
     this.#lastCheckpointSlot = seq;

@@ -49,9 +49,8 @@ export class BackgroundStep {
   #rewrite(table: Table, layout: Layout): void {
     const { rewriteFrom = "" } = layout;
     delete layout.rewriteFrom;
-    if (layout.rowLayouts?.length === 0) table.renewLayout(layout);
     // Such rows are plain JSON at both levels.
-    if (layout.rowLayouts?.length === 0 && layout.indexes.length === 0 && layout.generation === 0) return;
+    if (table.rules.schema === undefined && layout.indexes.length === 0 && layout.generation === 0) return;
     for (const [key, entry] of table.entriesFrom(rewriteFrom)) {
       if (this.#isOver) {
         layout.rewriteFrom = key;

@@ -164,11 +164,9 @@ export class CollectionsState<State> implements HeldState<State> {
     const { catalog } = this.#storage;
     this.#change((collections) => {
       catalog.saveFitted();
-      for (const layout of catalog.layouts) {
-        const table = present(this.#tables.get(layout.name), "a table");
-        table.renewLayout(layout);
-        if (!catalog.foundPrepared.has(layout)) beginCheck(catalog, table, layout);
-      }
+      for (const layout of catalog.layouts)
+        if (!catalog.foundPrepared.has(layout))
+          beginCheck(catalog, present(this.#tables.get(layout.name), "a table"), layout);
       convert(collections);
       this.#storage.changes.saveValues();
       this.#checkUpgraded();
@@ -196,7 +194,7 @@ export class CollectionsState<State> implements HeldState<State> {
     const { generation } = this.#map;
     if (generation !== this.#generation) {
       // What commands have found missing in a state that has been replaced is forgotten, as after a restart.
-      this.#takeFirstLayouts();
+      this.#takeWantedLayouts();
       this.#generation = generation;
     }
     if (generation !== this.#catalogGeneration) {
@@ -208,12 +206,12 @@ export class CollectionsState<State> implements HeldState<State> {
       work === undefined || work.skipsCollections ? { units: 0, usage: work?.usage } : work;
   }
 
-  #takeFirstLayouts(): (() => void)[] {
-    return [...this.#tables.values()].flatMap((table) => table.takeFirstLayout() ?? []);
+  #takeWantedLayouts(): (() => void)[] {
+    return [...this.#tables.values()].flatMap((table) => table.takeWantedLayout() ?? []);
   }
 
-  #addFirstLayouts(): void {
-    const additions = this.#map.generation === this.#generation ? this.#takeFirstLayouts() : [];
+  #addWantedLayouts(): void {
+    const additions = this.#map.generation === this.#generation ? this.#takeWantedLayouts() : [];
     for (const add of additions) this.change(add);
   }
 
@@ -247,7 +245,7 @@ export class CollectionsState<State> implements HeldState<State> {
       progress: () => this.read(() => progressOf(this.#storage.catalog, this.#tables)),
       checkProgram: () => this.read(() => checkProgram(this.#tables.values())),
       checkIndexes: (check) => this.#checkIndexes(check),
-      beforeCheckpoint: () => this.#addFirstLayouts(),
+      beforeCheckpoint: () => this.#addWantedLayouts(),
       preparation: this.#preparation(),
     };
   }

@@ -13,7 +13,7 @@ export const COLLECTION_LIMITS = {
   indexKeyBytesMax: 1_024,
   /** How many bytes of rows a command may read and still change in place: 16 MiB. Later values are frozen. */
   openBytesMax: 16_777_216,
-  /** The most layouts of one collection's rows. The values of a further schema are stored as JSON. */
+  /** The most layouts of one collection's rows. Values with further members are stored as JSON. */
   rowLayoutsMax: 64,
   /** The entries of a page, unless the range has a limit. */
   pageEntries: 100,

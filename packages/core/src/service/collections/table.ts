@@ -71,11 +71,8 @@ export abstract class Table {
   /** Writes the object of one entry, if the running command holds that object and has changed it. */
   abstract saveValue(key: string): void;
 
-  /** Has new rows follow the running version's schema. Must run inside a change of the state. */
-  abstract renewLayout(layout: Layout): void;
-
-  /** Returns the change of the state that gives the collection its first layout, if commands have found one missing. */
-  abstract takeFirstLayout(): (() => void) | undefined;
+  /** Returns the change of the state that adds a layout, if commands have stored values that the newest one lacks. */
+  abstract takeWantedLayout(): (() => void) | undefined;
 
   get layout(): Layout {
     return present(this.catalog.layoutOf(this.name), "a layout for each collection");

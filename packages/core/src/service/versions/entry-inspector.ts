@@ -1,5 +1,4 @@
 import { Catalog } from "../collections/catalog.ts";
-import { CATALOG_NAME } from "../collections/changes.ts";
 import {
   amountsOf,
   checkValue,
@@ -9,7 +8,7 @@ import {
 } from "../collections/entry-functions.ts";
 import { causeOf } from "../collections/errors.ts";
 import { OpenChanges } from "../collections/open/open-changes.ts";
-import { RowReader } from "../collections/rows/row-reader.ts";
+import type { StoredEntry } from "../collections/stored-entry.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";
 import type { EntryMap } from "../storage/entry-map.ts";
 
@@ -24,7 +23,7 @@ export interface Inspection {
 }
 
 /** Runs the next version's conversions, schema and key functions on a stored entry. Reads no store. */
-export type EntryInspector = (collection: string, key: string, stored: Uint8Array) => Inspection;
+export type EntryInspector = (collection: string, key: string, entry: StoredEntry) => Inspection;
 
 /** The collections of one version. */
 interface Side {
@@ -36,9 +35,7 @@ interface Side {
 export function entryInspector(running: Side, next: Side): EntryInspector {
   const before = catalogOf(running);
   const after = catalogOf(next);
-  const rows = new RowReader(next.entries.get(CATALOG_NAME));
-  return (name, key, stored) => {
-    const entry = rows.decode(name, stored);
+  return (name, key, entry) => {
     const layout = after.layoutOf(name);
     const rules = next.rules.get(name);
     // The status names a failed entry already, and that entry must not block the version that repairs others.

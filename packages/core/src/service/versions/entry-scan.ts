@@ -1,4 +1,6 @@
-import { endOfPrefix, PREFIXES } from "../collections/changes.ts";
+import { CATALOG_NAME, endOfPrefix, PREFIXES } from "../collections/changes.ts";
+import { RowReader } from "../collections/rows/row-reader.ts";
+import type { StoredEntry } from "../collections/stored-entry.ts";
 import type { CollectionMap } from "../storage/collection-map.ts";
 import { type EntryMap, isOrderedName, ORDERED_MARK } from "../storage/entry-map.ts";
 import type { Inspection } from "./entry-inspector.ts";
@@ -22,6 +24,8 @@ export class EntryScan {
   /** For each index: whether it would lose an entry, and would list none so far. */
   readonly #losses = new Map<string, boolean>();
   #found = 0;
+  /** Undefined after a write of the catalog, which may have added a layout. */
+  #rows: RowReader | undefined;
 
   constructor(map: CollectionMap, collections: readonly string[]) {
     this.#map = map;
@@ -68,8 +72,10 @@ export class EntryScan {
   }
 
   /** The value in `entries` of an entry that {@link next} has named. */
-  read(entries: EntryMap, name: string): Uint8Array | undefined {
-    return entries.get(ORDERED_MARK + name);
+  read(entries: EntryMap, name: string): StoredEntry | undefined {
+    const row = entries.get(ORDERED_MARK + name);
+    this.#rows ??= new RowReader(this.#map.get(CATALOG_NAME));
+    return row && this.#rows.decode(collectionIn(name), row);
   }
 
   /** Notes that an entry fits. */
@@ -81,6 +87,7 @@ export class EntryScan {
   }
 
   readonly #onChange = (name: string | Uint8Array): void => {
+    if (name === CATALOG_NAME) this.#rows = undefined;
     const key = isOrderedName(name) ? name.slice(ORDERED_MARK.length) : name;
     if (typeof key !== "string" || !this.#collections.has(collectionIn(key))) return;
     if (this.#waiting.add(key).size > WAITING_MAX) this.end();

@@ -51,11 +51,8 @@ export class TextTable extends Table {
     this.#changes.open?.saveOne(this.prefix + key);
   }
 
-  override renewLayout(): void {
-    // These rows have no layout.
-  }
-
-  override takeFirstLayout(): undefined {
+  /** These rows have no layout. */
+  override takeWantedLayout(): undefined {
     return undefined;
   }
 

@@ -23,8 +23,10 @@ import {
   readRow,
   writeIndexKey,
 } from "../rows/row-header.ts";
+import type { RowLayout } from "../rows/row-layout.ts";
 import { entryOfRow } from "../rows/row-reader.ts";
-import { layoutTextOf } from "../rows/schema-layout.ts";
+import { declaredLayoutOf } from "../rows/schema-layout.ts";
+import { layoutTextOf, SCALAR, widened } from "../rows/used-layout.ts";
 import type { EntryWrite, StoredEntry } from "../stored-entry.ts";
 import { type Storage, Table } from "../table.ts";
 import type { KeySpace } from "./key-space.ts";
@@ -45,8 +47,8 @@ export class RowTable extends Table {
   readonly forms: RowForms;
   readonly #changes: OpenChanges;
   readonly #indexes: KeySpace[] = [];
-  /** The first layout, once a command has written a row without one. Null if the schema gives none. */
-  #firstLayout: string | null | undefined = undefined;
+  /** A wider layout for the values that commands have stored as JSON since the last checkpoint. */
+  #wanted: { readonly layout: RowLayout; readonly declared: RowLayout } | undefined = undefined;
 
   constructor(name: string, rules: CollectionRules, storage: Storage, changes: OpenChanges) {
     super(name, rules, storage);
@@ -110,6 +112,7 @@ export class RowTable extends Table {
       layout: snapshot.layout,
       body,
     };
+    if (snapshot.layout === JSON_BODY && rules.schema !== undefined) this.#noteUse(value);
     if (rules.unique.size > 0) this.#checkUnique(layout, entry, next, isInPlace);
     this.#replace(layout, entry, next);
   }
@@ -122,10 +125,7 @@ export class RowTable extends Table {
   /** Runs the schema and the key functions on a copy of a value. Returns the keys of the row's header. */
   #checkAndIndex(layout: Layout, entry: OpenEntry, value: Json): ByteRange {
     const { name, rules } = this;
-    if (rules.schema !== undefined) {
-      checkCopy(name, rules, entry, value);
-      if (this.#firstLayout === undefined && this.rowLayouts.length === 0) this.#noteFirstLayout();
-    }
+    checkCopy(name, rules, entry, value);
     if (layout.indexes.length === 0) return NO_BYTES;
     freeze(value);
     const keys = layout.indexes.map((index) =>
@@ -182,16 +182,16 @@ export class RowTable extends Table {
 
   override store(layout: Layout, { key, next }: EntryWrite): void {
     const entry = this.keys.open(this.keys.entryOfText(key));
-    this.#storeRow(layout, entry, headerOf(entry), next === undefined ? null : this.#rowOf(next));
+    this.#storeRow(layout, entry, headerOf(entry), next === undefined ? null : this.#rowOf(layout, next));
   }
 
   protected override storeFailed(layout: Layout, key: string, entry: StoredEntry): void {
     this.store(layout, { key, old: entry, next: entry });
   }
 
-  #rowOf({ amounts = "", generation, indexKeys, failure, json }: StoredEntry): RowHeader {
-    const isJson = this.rowLayouts.length === 0;
-    const binary = isJson ? null : this.forms.binaryOf(parseStored(decodeRange(json, 0, json.length)));
+  #rowOf(layout: Layout, { amounts = "", generation, indexKeys, failure, json }: StoredEntry): RowHeader {
+    const isJson = this.rules.schema === undefined && this.rowLayouts.length === 0;
+    const binary = isJson ? null : this.#binaryOf(layout, parseStored(decodeRange(json, 0, json.length)));
     return {
       amounts: this.#bytesOf(amounts),
       generation,
@@ -225,39 +225,54 @@ export class RowTable extends Table {
     if (after !== undefined) rows.writeAmounts(rows.open(rows.rowOf(after, entry)), to.amounts);
   }
 
+  /** Background work widens the layout at once, because it visits each row only once. */
+  #binaryOf(layout: Layout, value: Json): Snapshot | null {
+    const binary = this.forms.binaryOf(value);
+    if (binary !== null) return binary;
+    const declared = this.#declaredLayout();
+    const wider = widened(this.#newestLayout, declared, value);
+    if (wider === this.#newestLayout) return null;
+    this.#addLayout(layout, layoutTextOf(wider, declared));
+    return this.forms.binaryOf(value);
+  }
+
   /**
-   * The first layout is stored only at the next checkpoint. A replica replays the commands since its checkpoint with a
-   * program that may have been edited, and a new member of a schema must not change what those commands write.
+   * The layout for a command's value is stored only at the next checkpoint. A replica replays the commands since its
+   * checkpoint with a program that may have been edited, and a new schema must not change what those commands write.
    */
-  #noteFirstLayout(): void {
-    const text = this.#layoutOfSchema();
+  #noteUse(value: Json): void {
+    const declared = this.#declaredLayout();
+    const known = (): RowLayout => this.#wanted?.layout ?? this.#newestLayout;
+    if (widened(known(), declared, value) === known()) return;
     this.#changes.afterCommit(() => {
-      this.#firstLayout = text;
+      this.#wanted = { layout: widened(known(), declared, value), declared };
     });
   }
 
-  override takeFirstLayout(): (() => void) | undefined {
-    const text = this.#firstLayout;
-    this.#firstLayout = undefined;
-    return typeof text === "string" ? () => this.#addLayout(this.entryLayout, text) : undefined;
+  override takeWantedLayout(): (() => void) | undefined {
+    const wanted = this.#wanted;
+    this.#wanted = undefined;
+    return wanted && (() => this.#addLayout(this.entryLayout, layoutTextOf(wanted.layout, wanted.declared)));
   }
 
-  override renewLayout(layout: Layout): void {
-    const text = this.isolated(() => this.#layoutOfSchema());
-    if (text !== null) this.#addLayout(layout, text);
-  }
-
-  #addLayout(layout: Layout, text: string): void {
+  #addLayout(layout: Layout, text: string | null): void {
     const texts = this.rowLayouts;
-    if (texts.at(-1) === text || texts.length >= COLLECTION_LIMITS.rowLayoutsMax) return;
+    if (text === null || texts.at(-1) === text || texts.length >= COLLECTION_LIMITS.rowLayoutsMax) return;
     layout.rowLayouts = [...texts, text];
     this.catalog.saveFitted(layout);
     this.catalog.save();
   }
 
-  #layoutOfSchema(): string | null {
+  get #newestLayout(): RowLayout {
+    const { length } = this.rowLayouts;
+    return length === 0 ? SCALAR : this.forms.compiled(length - 1).layout;
+  }
+
+  #declaredLayout(): RowLayout {
     const { schema } = this.rules;
-    return schema === undefined ? null : functionGuard().pure(() => layoutTextOf(schema));
+    return schema === undefined
+      ? SCALAR
+      : this.isolated(() => functionGuard().pure(() => declaredLayoutOf(schema)));
   }
 }
 

@@ -7,6 +7,7 @@ import { decodeUtf8, encodeUtf8 } from "../../../wire/utf8.ts";
 import type { CollectionMap } from "../../storage/collection-map.ts";
 import { ORDERED_MARK } from "../../storage/entry-map.ts";
 import { encodeJson, type Json, jsonText } from "../../values/canonical-json.ts";
+import { EntryScan } from "../../versions/entry-scan.ts";
 import { CATALOG_NAME } from "../changes.ts";
 import { type Collections, collection } from "../collection.ts";
 import { CollectionsState } from "../collections-state.ts";
@@ -74,16 +75,17 @@ function drawOrder(random: Random): Order {
 test("a row gives the value that its JSON gives, to a service and to a reader, and is never longer", () => {
   const random = new Random(1);
   const { state, map, rowOf, isBinary } = start();
-  const reader = new RowReader(map.get(CATALOG_NAME));
   let binary = 0;
   for (let count = 0; count < 100; count += 1) {
     const [order, other] = [drawOrder(random), drawOrder(random)];
     state.change(({ orders }) => orders.set("a", order));
+    state.pages.background?.beforeCheckpoint();
     const changes = count % 2 === 0 ? { total: other.total } : { title: other.title, lines: other.lines };
     state.change(({ orders }) => Object.assign(orders.get("a") as Order, changes));
     const json = jsonText({ ...order, ...changes }, true);
     const value = state.change(({ orders }) => orders.get("a"));
     expect([JSON.stringify(value), jsonText(value)]).toEqual([JSON.stringify(JSON.parse(json)), json]);
+    const reader = new RowReader(map.get(CATALOG_NAME));
     expect(decodeUtf8(reader.decode("orders", rowOf("a")).json)).toBe(json);
     expect(rowOf("a").length).toBeLessThanOrEqual(encodeUtf8(json).length);
     binary += Number(isBinary("a"));
@@ -124,6 +126,36 @@ test("rows stay readable when the schema is edited, and values with new members 
   ]);
 });
 
+test("a replay with a schema that has gained members stores the same bytes, and no caller's name", () => {
+  const edited = { orders: collection(Order.extend({ added: z.object({ inner: z.int() }).optional() })) };
+  const [before, after] = [collections, edited].map((declared) => {
+    const random = new Random(3);
+    const { state, map, rowOf } = start(declared);
+    for (let count = 0; count < 12; count += 1) {
+      state.change(({ orders }) => orders.set("b", { ...PLAIN, extras: { secret: count } }));
+      state.change(({ orders }) => orders.set("a", drawOrder(random)));
+      state.pages.background?.beforeCheckpoint();
+    }
+    return [decodeUtf8(map.get(CATALOG_NAME) as Uint8Array), rowOf("a")];
+  });
+  expect(after).toEqual(before);
+  expect([before?.[0]?.includes("digits" as never), before?.[0]?.includes("secret" as never)]).toEqual([
+    true,
+    false,
+  ]);
+});
+
+test("a scan for an upgrade reads rows whose layout was added after the scan began", () => {
+  const { state, map, isBinary } = start();
+  const scan = new EntryScan(map, ["orders"]);
+  expect(scan.read(map, "orders:first")?.json).toEqual(encodeJson(PLAIN));
+  for (let count = 0; count < 2; count += 1) {
+    state.change(({ orders }) => orders.set("a", { ...PLAIN, 7: 1 }));
+    state.pages.background?.beforeCheckpoint();
+  }
+  expect([isBinary("a"), scan.read(map, "orders:a")?.json]).toEqual([true, encodeJson({ ...PLAIN, 7: 1 })]);
+});
+
 class Instance {
   item = "";
   price = 1;
@@ -153,7 +185,10 @@ test.each<[string, Partial<Record<keyof Order | "other" | symbol, unknown>>, str
 
 test("a value from a binary row is frozen to its depth after its command", () => {
   const { state, isBinary } = start();
-  state.change(({ orders }) => orders.set("a", { ...PLAIN, lines: [{ item: "x", price: 1 }] }));
+  for (let count = 0; count < 2; count += 1) {
+    state.change(({ orders }) => orders.set("a", { ...PLAIN, lines: [{ item: "x", price: 1 }] }));
+    state.pages.background?.beforeCheckpoint();
+  }
   const order = state.change(({ orders }) => orders.get("a")) as Order;
   expect([isBinary("a"), ...[order, order.lines, order.lines[0]].map(Object.isFrozen)]).not.toContain(false);
 });
@@ -188,6 +223,7 @@ test("a stranger's rows and catalogs decode, or throw DecodeError and nothing el
     bytes.slice(0, bytes.length - random.below(2)).with(random.below(bytes.length - 1), random.below(256));
   const outcomes = new Set<Json>();
   for (let count = 0; count < 900; count += 1) {
+    state.pages.background?.beforeCheckpoint();
     if (count % 50 === 0) state.change(({ orders }) => orders.set("a", { ...drawOrder(random), lines: [] }));
     const catalog = map.get(CATALOG_NAME) as Uint8Array;
     try {

@@ -1,7 +1,7 @@
 // Reads the names of members from the definitions that Zod keeps in `_zod.def`. A layout decides only the form of a
 // row, so a part of a schema that is not understood here does no harm: a value with an object there is stored as JSON.
 import type { StandardSchema } from "../../values/standard-schema.ts";
-import { holdsContainers, isMemberName, LAYOUT_LIMITS, type RowLayout } from "./row-layout.ts";
+import { isMemberName, LAYOUT_LIMITS, type RowLayout } from "./row-layout.ts";
 
 /** Each type has only some of the members. */
 interface Definition {
@@ -17,25 +17,21 @@ interface Definition {
   readonly in: unknown;
 }
 
-const texts = new WeakMap<StandardSchema, string | null>();
+const declaredLayouts = new WeakMap<StandardSchema, RowLayout>();
 
-/**
- * The layout for the values of a schema, as the catalog stores it. Null if no object or list would fit. The first call
- * for a schema may run its getters.
- */
-export function layoutTextOf(schema: StandardSchema): string | null {
-  if (!texts.has(schema)) texts.set(schema, readLayout(schema));
-  return texts.get(schema) ?? null;
+/** The layout with all members that a schema declares. The first call for a schema may run its getters. */
+export function declaredLayoutOf(schema: StandardSchema): RowLayout {
+  const layout = declaredLayouts.get(schema) ?? readLayout(schema);
+  declaredLayouts.set(schema, layout);
+  return layout;
 }
 
-function readLayout(schema: StandardSchema): string | null {
+function readLayout(schema: StandardSchema): RowLayout {
   try {
-    const layout = new LayoutReader().read([schema], 0);
-    const text = JSON.stringify(layout);
-    return holdsContainers(layout) && text.length <= LAYOUT_LIMITS.textLengthMax ? text : null;
+    return new LayoutReader().read([schema], 0);
   } catch {
     // The schema itself reports the error of a getter, and a call at its limit fails at the next step.
-    return null;
+    return {};
   }
 }
 
