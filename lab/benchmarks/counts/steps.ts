@@ -6,7 +6,7 @@ import type { FunctionCalls } from "./function-calls.ts";
 /** Each pattern is for a function's file, a space, and its name. */
 const FUNCTIONS = {
   runs: / run(Payment|NewOrder|Delivery)$/,
-  treeAccesses: /\/(state-tree\.ts #find|ordered-tree\.ts (get|put|delete|keys|total))$/,
+  treeAccesses: /\/tree-path\.ts (pageOf|tallyBelow)$/,
   hashes: /\/sha256\.ts (digestOf|sha256)$/,
 };
 
