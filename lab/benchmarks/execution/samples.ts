@@ -43,6 +43,7 @@ function toggleLock(articles: Collection<Article>, id: string, now: number): boo
   return "lock" in article;
 }
 
+/** @public */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "samples",

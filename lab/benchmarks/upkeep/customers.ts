@@ -9,6 +9,7 @@ const Customer = z.object({
   remark: z.string(),
 });
 
+/** @public */
 // biome-ignore lint/style/noDefaultExport: replicas load the default export of a service's module.
 export default defineService({
   name: "customers",
