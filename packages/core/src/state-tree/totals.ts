@@ -26,11 +26,6 @@ export function splitAmounts(encoded = ""): string[] {
   return encoded === "" ? [] : encoded.slice(1, -1).split(",");
 }
 
-/** The size of the amounts with which a value begins; 0 if the value has none. */
-export function amountsLength(value: Uint8Array): number {
-  return value.length > 0 && value[0] === AMOUNTS_START ? value.indexOf(AMOUNTS_END) + 1 : 0;
-}
-
 /** The offset behind the amounts of the value that lies between two offsets; `start` if the value has none. */
 export function amountsEndIn(bytes: Uint8Array, start: number, end: number): number {
   if (start === end || bytes[start] !== AMOUNTS_START) return start;

@@ -110,7 +110,8 @@ test("an empty hashed collection is ordered from its next write on, and its tree
   service.query(indexed.query("size"));
   expect([findHashedCollection(entries), hashed()]).toEqual([undefined, EMPTIED]);
   service.apply(indexed.command("set", "a"));
-  expect(hashed()).toEqual({ ...EMPTIED, "##": expect.stringContaining('"isOrdered":true') });
+  const catalog = catalogOf({ isOrdered: true, rowLayouts: [], rewriteFrom: "" });
+  expect(hashed()).toEqual({ ...EMPTIED, "##": catalog });
   expect(indexed.decode("size", service.query(indexed.query("size")))).toBe(1);
 });
 
@@ -126,6 +127,7 @@ test("a dropped index takes one step for each 500 nodes that its hashed tree has
     background.step();
     heads.push(hashed()["##1#"]);
   }
-  expect(heads.slice(0, 3)).toEqual([headOf(0, 700), headOf(0, 200), undefined]);
+  // The last step rewrites the rows of feature level 9.
+  expect(heads).toEqual([headOf(0, 700), headOf(0, 200), undefined, undefined]);
   expect(Object.keys(hashed()).sort()).toEqual(["##", "notes#", "notes#0"]);
 });

@@ -1,5 +1,5 @@
 // An entry of feature level 9: a header of text precedes the JSON, unless all members of the header have their defaults.
-import { amountsLength } from "../../../state-tree/totals.ts";
+import { amountsEndIn } from "../../../state-tree/totals.ts";
 import { pooledBytes } from "../../../wire/pooled-bytes.ts";
 import { Scratch } from "../../../wire/scratch.ts";
 import { decodeUtf8 } from "../../../wire/utf8.ts";
@@ -16,7 +16,7 @@ const HEADER = new Scratch(512);
 
 /** Splits the stored bytes of an entry. The JSON is a copy, because a buffered write may keep it. */
 export function decodeEntry(bytes: Uint8Array): StoredEntry {
-  const start = amountsLength(bytes);
+  const start = amountsEndIn(bytes, 0, bytes.length);
   const amounts = start === 0 ? "" : decodeUtf8(bytes.subarray(0, start));
   const end = bytes[start] === HEADER_START ? bytes.indexOf(HEADER_END, start) + 1 : start;
   const json = joined("", bytes.subarray(end));
@@ -30,7 +30,7 @@ export function decodeEntry(bytes: Uint8Array): StoredEntry {
 
 /** A view of an entry's JSON if the entry is of this generation. The rest of the header is not decoded. */
 export function jsonOfGeneration(bytes: Uint8Array, generation: number): Uint8Array | undefined {
-  const start = amountsLength(bytes);
+  const start = amountsEndIn(bytes, 0, bytes.length);
   if (start > 0) return jsonOfGeneration(bytes.subarray(start), generation);
   if (bytes[0] !== HEADER_START) return generation === 0 ? bytes : undefined;
   let found = 0;
