@@ -30,6 +30,7 @@ export {
   type IndexDeclaration,
   type IndexedCollectionOf,
   type IndexedDeclaration,
+  type SeveralKeysDeclaration,
 } from "@destiny/core/service/collections/collection";
 export { duplicateKey, indexBuilding } from "@destiny/core/service/collections/errors";
 export type { AttachmentAccess } from "@destiny/core/service/defining/attachment-access";

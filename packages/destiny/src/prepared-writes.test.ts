@@ -13,7 +13,14 @@ import { collection, defineService } from "./index.ts";
 type Row = { n: number; m: number };
 type Write = [table: "a" | "b", key: string, n: number, how?: string];
 
-const KEYS = [({ n }: Row) => n, ({ n }: Row) => -n, ({ n }: Row) => (n % 41 === 0 ? undefined : n), null];
+const severalKeys = ({ n }: Row) => (n % 5 === 0 ? [n] : [n, n + 0.5]);
+const KEYS = [
+  ({ n }: Row) => n,
+  ({ n }: Row) => -n,
+  ({ n }: Row) => (n % 41 === 0 ? undefined : n),
+  null,
+  severalKeys,
+];
 const SUMS: (keyof Row)[][] = [["n"], ["m", "n"], ["m"], []];
 const { stepEntriesMax } = COLLECTION_LIMITS;
 
@@ -26,7 +33,7 @@ function versionOf(version: number, [keyAt = 0, sumsAt = 0, unique = 0, converts
   const sums = SUMS[sumsAt] ?? [];
   const declared = () => {
     const indexed = collection<Row>().withIndexes(
-      (key ? { by: { key, unique: unique === 1 } } : {}) as {
+      (key ? { by: { [key === severalKeys ? "keys" : "key"]: key, unique: unique === 1 } } : {}) as {
         by: { key: (row: Row) => number; unique: boolean };
       },
     );
@@ -58,7 +65,8 @@ function versionOf(version: number, [keyAt = 0, sumsAt = 0, unique = 0, converts
         [a, b].map((rows) => {
           const all = [...rows.entries()];
           const listed = all.filter(([, row]) => key?.(row) !== undefined);
-          listed.sort(([, one], [, other]) => Number(key?.(one)) - Number(key?.(other)));
+          const firstKeyOf = (row: Row): number => Number([key?.(row)].flat()[0]);
+          listed.sort(([, one], [, other]) => firstKeyOf(one) - firstKeyOf(other));
           const totals = sums.map((field) =>
             [all, listed].map((each) => each.reduce((sum, [, row]) => sum + row[field], 0)),
           );
@@ -121,7 +129,7 @@ class Workload {
   change(serial: number): void {
     const next = after(
       this.version,
-      [4, 4, 2, 2].map((end) => this.below(end)),
+      [KEYS.length, 4, 2, 2].map((end) => this.below(end)),
     );
     const line = [this.version, next];
     while (!new Preparer(this.service).step(serial, () => ({ line }))) {

@@ -34,7 +34,11 @@ export const SIMPLE_COLLECTIONS: object = { bare: rows, indexed: rows.withIndexe
 /** Collections with sums and further indexes. They can follow {@link SIMPLE_COLLECTIONS} in an upgrade. */
 export const SUMMED_COLLECTIONS: object = {
   bare: rows,
-  indexed: rows.withSums("amount").withIndexes({ ...INDEXES, byAmount: ({ amount }) => amount }),
+  indexed: rows.withSums("amount").withIndexes({
+    ...INDEXES,
+    byAmount: ({ amount }) => amount,
+    byEither: { keys: ({ group, amount }) => [group, pick(TEXTS, amount)] },
+  }),
   paired: rows
     .withKey(["string", "number"])
     .withSums("amount")
@@ -48,9 +52,10 @@ const KEY_OF: Record<string, (n: number) => unknown> = {
   byGroup: (n) => pick(TEXTS, n),
   byBoth: (n) => [pick(TEXTS, n), n % 3],
   byAmount: (n) => n % 3,
+  byEither: (n) => pick(TEXTS, n),
 };
 const INDEX_NAMES: Record<string, string[]> = {
-  indexed: ["byGroup", "byBoth", "byAmount"],
+  indexed: ["byGroup", "byBoth", "byAmount", "byEither"],
   paired: ["byGroup"],
 };
 

@@ -49,6 +49,10 @@ const FIRST_LEVEL = {
   distantCheckpoints: 10,
   /** Collections store binary rows, and a call searches and counts an entry once. Level 9 cannot read those rows. */
   binaryRows: 10,
+  /** An index can have several keys for one entry, and a range takes `startsWith`. */
+  searches: 10,
+  /** An entry stays in the share of its creator. At level 9, it moves to whoever has enlarged it last. */
+  lastingOwners: 10,
 } as const;
 
 /**

@@ -59,7 +59,12 @@ function column(source: DataSource, question: Partial<DataQuestion>, member = "k
 
 const numbers = defineService({
   name: "numbers",
-  collections: { all: collection<number>().withIndexes({ byRest: (value) => [value % 2, -value] }) },
+  collections: {
+    all: collection<number>().withIndexes({
+      byRest: (value) => [value % 2, -value],
+      byBoth: { keys: (value) => [value, 10 - value] },
+    }),
+  },
   initial({ all }) {
     for (const value of range(5)) all.set(`k${value}`, value);
   },
@@ -112,13 +117,14 @@ test("a collection is paged by key and by index, without a change of the state o
   expect(column(source, { path, reverse: true }, "value")).toEqual([4, 3, 2, 1, 0]);
   expect(column(source, { path, index: "byRest" }, "value")).toEqual([4, 2, 0, 3, 1]);
   expect(column(source, { path, index: "byRest", prefix: "[1]" }, "indexKey").join(" ")).toBe("1,-3 1,-1");
+  expect(column(source, { path, index: "byBoth" }, "indexKey").join(" ")).toBe("0,10 1,9 2,8 3,7 4,6");
   expect(fingerprint()).toEqual(before);
 });
 
 test.for<[Partial<DataQuestion>, string]>([
   [{ path: ["none"] }, "the service has all"],
   [{ path: ["all", "k9"] }, 'has no key "k9"'],
-  [{ path: ["all"], index: "none" }, "it has byRest"],
+  [{ path: ["all"], index: "none" }, "it has byBoth, byRest"],
   [{ index: "byRest" }, "needs the name of a collection"],
   [{ path: ["all"], after: "k1" }, "after must be the next of a page"],
 ])("the question %j is answered with the error: %s", ([question, error]) => {

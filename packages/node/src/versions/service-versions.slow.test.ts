@@ -383,3 +383,18 @@ test("below level 10, no version without rules comes into force or converts data
   const running = await atLevel9(1, unnamed);
   expect(() => versions.open(running)).toThrow("migrate --check");
 });
+
+test("below level 10, no version runs that has an index with several keys", async () => {
+  const shared = { name: "tags", rules: "0.7", commands: {} } as const;
+  const notes = collection<string[]>();
+  const first = defineService({ ...shared, collections: { notes } });
+  const collections = { notes: notes.withIndexes({ byTag: { keys: (tags) => tags } }) };
+  const second = defineService({ ...shared, version: 2, previous: first, collections });
+  const versions = versionsOf(second);
+  versions.open(await atLevel9(0, first));
+  const cause = 'version 2 of the service "tags" has an index with several keys, which feature level 9 lacks';
+  const next = await atLevel9(1, second);
+  expect(versions.readiness(next)).toContain(cause);
+  expect(versions.readiness(await epoch(1, second))).toBeNull();
+  expect(() => versions.open(next)).toThrow(cause);
+});

@@ -11,6 +11,7 @@ import type { PagedState, Service, ServiceId } from "@destiny/core/service/inter
 import { tellLevel } from "@destiny/core/service/interface/tell-level";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { Convertible } from "@destiny/core/service/versions/convertible";
+import { flawAtLevel } from "@destiny/core/service/versions/needed-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/entries";
 import type { Change } from "@destiny/core/wire/members/change";
@@ -180,6 +181,8 @@ export class ServiceVersions {
     const line = this.#own.line.slice(place);
     const version = this.#versionFor(genesis, line);
     refuseOlderData(this.#options.directory, { epoch: genesis, version: rulesOfProgram(version).at(-1) });
+    const flaw = flawAtLevel(line.slice(0, 1), parametersOf(genesis));
+    if (flaw !== null) throw new ConfigurationError(flaw);
     const made = createPlaced(version, genesis, log, prepareStack);
     applyAccessRules(made, genesis);
     const convertible = new Convertible(
@@ -230,7 +233,9 @@ export class ServiceVersions {
     const running = this.#runningEpoch;
     if (running === null || running.genesis.epoch !== before?.epoch) return "it is fetching the state";
     const flaw =
-      flawOfNextRules(edit.code.line, next) ?? (checksVersion(next) ? flawOfNewVersion(edit.versions) : null);
+      flawOfNextRules(edit.code.line, next) ??
+      flawAtLevel(edit.versions.slice(-1), parametersOf(next)) ??
+      (checksVersion(next) ? flawOfNewVersion(edit.versions) : null);
     if (flaw !== null) return EDIT_REFUSED + flaw;
     return edit.tryOn(running.convertible, scheduled, this.dataCheck);
   }
@@ -255,6 +260,7 @@ export class ServiceVersions {
       rulesOf(parametersOf(next)).checkedVersions;
     return (
       flawOfNextRules(this.#own.line.slice(first, place + 1), next) ??
+      flawAtLevel(this.#own.line.slice(first, place + 1), parametersOf(next)) ??
       (isChecked ? flawOfNewVersion(this.#own.line.slice(first - 1, place + 1)) : null)
     );
   }

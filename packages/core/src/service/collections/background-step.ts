@@ -2,6 +2,7 @@ import { present } from "../../kernel/invariant.ts";
 import { functionGuard } from "../values/function-guard.ts";
 import { PREFIXES } from "./changes.ts";
 import { discardHashedNodes } from "./hashed-remains.ts";
+import { listedKeyCount } from "./key-lists.ts";
 import type { Cursor, Layout } from "./layout.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { firstOf } from "./ranges.ts";
@@ -90,7 +91,9 @@ export class BackgroundStep {
 
   #update(table: Table, layout: Layout, key: string, entry: StoredEntry): void {
     const { failed } = layout;
-    this.#bytes += table.update(layout, key, entry, this.#onError);
+    const updated = table.update(layout, key, entry, this.#onError);
+    this.#bytes += updated.json.length;
+    this.#entries += listedKeyCount(updated);
     // The list of failed keys costs as much as an index.
     this.#entries +=
       1 + COLLECTION_LIMITS.indexWeight * (layout.indexes.length + Math.abs(layout.failed - failed));

@@ -277,13 +277,15 @@ export class Catalog {
    * A key function cannot be compared with another, so an upgrade keeps an index only if both versions
    * declare the same object.
    */
-  #fitIndexes(layout: Layout, { indexes, unique }: CollectionRules, converts: boolean): IndexChange[] {
-    const before = this.#upgrade?.from.get(layout.name)?.indexes ?? indexes;
+  #fitIndexes(layout: Layout, rules: CollectionRules, converts: boolean): IndexChange[] {
+    const { indexes, unique, severalKeys } = rules;
+    const before = this.#upgrade?.from.get(layout.name) ?? rules;
     const isKept = ({ name, isUnique }: IndexRecord): boolean =>
       !converts &&
       !isUnique === !unique.has(name) &&
       indexes.has(name) &&
-      indexes.get(name) === before.get(name);
+      indexes.get(name) === before.indexes.get(name) &&
+      severalKeys.has(name) === before.severalKeys.has(name);
     const dropped = layout.indexes.filter((index) => !isKept(index));
     this.#dropIndexes(layout, dropped);
     const added = [...indexes.keys()].filter((name) => !layout.indexes.some((index) => index.name === name));

@@ -18,8 +18,8 @@ export const CATALOG_NAME = "##";
 export interface KeySet {
   readonly size: number;
   has(key: string): boolean;
-  /** Adds a key without a value. The key must not be in the set yet. */
-  add(key: string): void;
+  /** Adds a key whose value has only amounts, or nothing. The key must not be in the set yet. */
+  add(key: string, amounts?: string): void;
   /** Removes a key, which must be in the set. */
   remove(key: string): void;
   /** Without `withSums`, only the count need be right. */

@@ -1,4 +1,10 @@
-import type { KeyFunction, KeyOfType, KeyType, OrderedCollection } from "../interface/collection-types.ts";
+import type {
+  KeyFunction,
+  KeyOfType,
+  KeysFunction,
+  KeyType,
+  OrderedCollection,
+} from "../interface/collection-types.ts";
 import { countSize, countValue } from "../values/function-guard.ts";
 import { checkSchema, type StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
@@ -25,11 +31,23 @@ export interface IndexDeclaration<Value, Key = string> {
   readonly unique?: boolean;
 }
 
+/** An index that lists an entry under several keys: `{ keys: (claim) => [claim.insurer, claim.carrier] }`. */
+export interface SeveralKeysDeclaration<Value, Key = string> {
+  readonly keys: KeysFunction<Value, Key>;
+  /** Whether a write is refused with `DUPLICATE_KEY` if another entry has one of its keys. */
+  readonly unique?: boolean;
+}
+
+type AnyIndex<Value, Key> =
+  KeyFunction<Value, Key> | IndexDeclaration<Value, Key> | SeveralKeysDeclaration<Value, Key>;
+
 type IndexKeyOf<Index> = Index extends { readonly key: infer Of }
   ? IndexKeyOf<Of>
-  : Index extends (...given: never) => infer Key
+  : Index extends { readonly keys: (...given: never) => readonly (infer Key)[] | null | undefined }
     ? NonNullable<Key>
-    : never;
+    : Index extends (...given: never) => infer Key
+      ? NonNullable<Key>
+      : never;
 
 type NumberFields<Value> = unknown extends Value
   ? string
@@ -52,9 +70,7 @@ export interface CollectionDeclaration<Value, Key = string, Summed = never> exte
    * version keeps an index that gives every stored entry the same key, and builds any other anew. An upgrade
    * without a preparation keeps only an index with the same function object.
    */
-  withIndexes<
-    Functions extends Readonly<Record<string, KeyFunction<Value, Key> | IndexDeclaration<Value, Key>>>,
-  >(
+  withIndexes<Functions extends Readonly<Record<string, AnyIndex<Value, Key>>>>(
     indexes: Functions,
   ): IndexedDeclaration<Value, Key, Summed, { [Name in keyof Functions]: IndexKeyOf<Functions[Name]> }>;
 }

@@ -18,6 +18,7 @@ import { textEngine } from "./level-9/text-engine.ts";
 import { finishUnfit, preparationProgress } from "./preparing/next-layout.ts";
 import { PreparationStep } from "./preparing/preparation-step.ts";
 import { checkProgram, checkReversion, checkSample, progressOf, reportUnfitEntry } from "./progress.ts";
+import { rangeNamesOf } from "./ranges.ts";
 import { beginCheck, findStaleIndexes } from "./stale-indexes.ts";
 import { StoredCollection } from "./stored-collection.ts";
 import type { Storage, Table } from "./table.ts";
@@ -88,16 +89,15 @@ export class CollectionsState<State> implements HeldState<State> {
   }
 
   #openTables(featureLevel: number, observer: StateObserver | undefined): void {
-    const engine = (rulesOf({ featureLevel }).binaryRows ? rowEngine : textEngine)(
-      this.#entries,
-      this.#watchers,
-    );
+    const level = rulesOf({ featureLevel });
+    const engine = (level.binaryRows ? rowEngine : textEngine)(this.#entries, this.#watchers);
     const { changes } = engine;
     changes.observer = observer;
     this.#map.featureLevel = featureLevel;
     this.#storage = {
       changes,
       catalog: new Catalog(changes, this.#layouts, this.#upgrade),
+      rangeNames: rangeNamesOf(level),
       invocation: undefined,
     };
     this.#catalogGeneration = null;

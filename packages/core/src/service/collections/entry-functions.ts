@@ -14,6 +14,7 @@ import { synchronous } from "../values/synchronous.ts";
 import { checkEntry, checkEntryCopy } from "./entry-schema.ts";
 import { causeOf, conversionFailed, indexKeyFailed } from "./errors.ts";
 import { encodeIndexKey } from "./index-key.ts";
+import { encodeKeyList } from "./key-lists.ts";
 import type { Layout } from "./layout.ts";
 import type { StoredEntry } from "./stored-entry.ts";
 import { givenKey, type StoredKey, shownKey } from "./typed-keys.ts";
@@ -132,7 +133,8 @@ export function indexKeysOf(
   if (layout.indexes.length === 0) return keys;
   const value = freeze(copyOf(data));
   for (const { name, id } of layout.indexes) {
-    const indexKey = indexKeyOf({ name: layout.name, rules }, name, { key, value }, encodeIndexKey);
+    const encode = rules.severalKeys.has(name) ? encodeKeyList : encodeIndexKey;
+    const indexKey = indexKeyOf({ name: layout.name, rules }, name, { key, value }, encode);
     if (indexKey !== undefined) keys.set(id, indexKey);
   }
   return keys;

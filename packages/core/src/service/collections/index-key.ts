@@ -57,6 +57,13 @@ export function encodeTextPrefix(text: string): string {
   return textOfParts([checkPart(text)]).slice(0, -END.length);
 }
 
+/** The beginning of all keys that `startsWith` selects. `encode` checks and encodes whole parts. */
+export function encodeBeginning(parts: unknown, encode: (parts: unknown) => string = encodeIndexKey): string {
+  if (!Array.isArray(parts) || typeof parts.at(-1) !== "string")
+    throw new Error('give a list that ends with a text, such as ["acme", "Mü"]');
+  return encode(parts).slice(0, -END.length);
+}
+
 /** The row of an entry. With an empty `key`, the beginning of all rows with this key in the index. */
 export function rowOf(indexKey: string, key: string): string {
   return indexKey + END + key;

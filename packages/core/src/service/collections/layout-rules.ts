@@ -38,7 +38,7 @@ export function layoutRulesOf(definition: Declarations, before: LayoutRules | un
 
 /** The rules of a collection that the next version leaves out. */
 export function withoutIndexes(rules: CollectionRules): CollectionRules {
-  return { ...rules, indexes: new Map() };
+  return { ...rules, indexes: new Map(), severalKeys: new Set() };
 }
 
 function entryFunctionsOf(
@@ -71,13 +71,18 @@ function indexesOf(collection: string, kind: unknown): Map<string, EntryFunction
   return indexes;
 }
 
+function keyFunctionOf(index: unknown): unknown {
+  if (!hasOptions(index)) return index;
+  return index.keys === undefined ? index.key : index.keys;
+}
+
 /** The functions of an object, sorted by name. */
 function functionsIn(given: unknown, subject: string, named: string): Map<string, EntryFunction> {
   if (given === undefined) return new Map();
   if (typeof given !== "object" || given === null || Array.isArray(given))
     throw new TypeError(`${subject} takes an object with a function for each ${named}`);
   const members = Object.entries(given)
-    .map(([name, member]) => [name, named === "index" && hasOptions(member) ? member.key : member] as const)
+    .map(([name, member]) => [name, named === "index" ? keyFunctionOf(member) : member] as const)
     .sort(([a], [b]) => (a < b ? -1 : 1));
   for (const [name, member] of members) {
     if (!isWellFormed(name)) throw new TypeError(`${subject}: a name has half of a surrogate pair`);

@@ -11,6 +11,10 @@ export const COLLECTION_LIMITS = {
   nameLengthMax: 200,
   /** The longest key in an index, in bytes of JSON. */
   indexKeyBytesMax: 1_024,
+  /** The most different keys of one entry in one index. */
+  keysOfEntryMax: 1_000,
+  /** Their size as they are stored: 32 KiB. A row with the keys of two versions' indexes must fit into a page. */
+  keyListBytesMax: 32_768,
   /** How many bytes of rows a command may read and still change in place: 16 MiB. Later values are frozen. */
   openBytesMax: 16_777_216,
   /** The most layouts of one collection's rows. Values with further members are stored as JSON. */
@@ -20,9 +24,11 @@ export const COLLECTION_LIMITS = {
   pageEntriesMax: 1_000,
   /** A page ends before the entry with which its keys and values would exceed this size: 128 KiB. */
   pageBytesMax: 131_072,
+  /** A page of an index with several keys also ends when it has passed over this much of repeated entries: 1 MiB. */
+  pagePassedBytesMax: 1_048_576,
   /**
    * The most entries that one step converts. An entry counts `indexWeight` more for each index of its
-   * collection.
+   * collection, and one more for each key in an index with several keys.
    */
   stepEntriesMax: 1_000,
   indexWeight: 3,

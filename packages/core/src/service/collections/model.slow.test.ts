@@ -11,7 +11,7 @@ import { textOfKey } from "../../state-tree/text-keys.ts";
 import { decodeUtf8 } from "../../wire/utf8.ts";
 import { agreedRandom } from "../calling/agreed-random.ts";
 import { buildService } from "../defining/define-service.ts";
-import type { IndexedCollection, IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
+import type { IndexKey, IndexRange, OrderedCollection, Range } from "../interface/collection-types.ts";
 import type { Service } from "../interface/service.ts";
 import { decodeJson, encodeJson } from "../values/canonical-json.ts";
 import { Convertible } from "../versions/convertible.ts";
@@ -19,9 +19,10 @@ import { lineOf, type ServiceVersion } from "../versions/versions.ts";
 import { collection } from "./collection.ts";
 import { indexBuilding } from "./errors.ts";
 
-type Item = { group: string; rank: number; log: string };
-type Items = { items: IndexedCollection<Item, Record<string, IndexKey>> };
-type KeyFunctions = Record<string, (item: Item) => IndexKey | undefined>;
+type Item = { group: string; rank: number; size: number; log: string };
+type Items = { items: OrderedCollection<Item, string, "size", Record<string, IndexKey>> };
+type Index = ((item: Item) => IndexKey | undefined) | { keys: (item: Item) => IndexKey[] };
+type KeyFunctions = Record<string, Index>;
 type Action = readonly [
   kind: "set" | "delete" | "move" | "look" | "fail",
   key: string,
@@ -29,20 +30,45 @@ type Action = readonly [
   rank: number,
 ];
 
-const GROUPS = ["", "a", "a b", "a!", "a\0", "ab", "é", "\u{1f600}", "\uffff"];
+const GROUPS = [
+  "",
+  "a",
+  "a b",
+  "a!",
+  "a\0",
+  "ab",
+  "é",
+  "\u{1f600}",
+  "\u{1f600}\u{10ffff}",
+  "\uffff",
+  "\uffffa",
+];
 const RANKS = [-1e300, -2, -0.5, 0, 0.25, 1, 2, 16, 1e21];
 const byGroup = ({ group }: Item) => group;
 const byRank = ({ rank }: Item) => (rank === 1 ? undefined : rank);
 const byBoth = ({ group, rank }: Item) => [group, rank] as const;
+/** Some entries have no key, and some have a key twice. */
+const byLetter = { keys: ({ group, rank }: Item) => [...group, ...(rank > 0 ? group : "")] };
+const byEnding = {
+  keys: ({ group, rank }: Item) =>
+    [...group].flatMap((_, at, all) =>
+      ["a", rank < 0 ? "a" : "ab"].map((tenant): IndexKey => [tenant, all.slice(at).join("")]),
+    ),
+};
+const itemOf = (group: string, rank: number) => ({ group, rank, size: RANKS.indexOf(rank) });
+
+function keysIn(index: Index, item: Item): IndexKey[] {
+  return typeof index === "function" ? [index(item)].filter((key) => key !== undefined) : index.keys(item);
+}
 
 /** The indexes of each version, and whether the version converts. */
 const PLANS: readonly (readonly [KeyFunctions, boolean])[] = [
-  [{ first: byGroup }, false],
-  [{ first: byGroup, second: byBoth }, false],
-  [{ first: byGroup, second: byBoth }, true],
-  [{ first: byRank, second: byBoth }, false],
+  [{ first: byGroup, third: byLetter }, false],
+  [{ first: byGroup, second: byBoth, third: byEnding }, false],
+  [{ first: byGroup, second: byBoth, third: byEnding }, true],
+  [{ first: byRank, second: byEnding, third: byBoth }, false],
   [{}, true],
-  [{ second: byRank }, true],
+  [{ second: byRank, third: byLetter }, true],
 ];
 
 /** A conversion that shows how often and in which order it has run. */
@@ -54,9 +80,9 @@ const convertTo = (version: number) => (item: Item) => ({
 
 function act({ items }: Items, [kind, key, group, rank]: Action, indexes: KeyFunctions): void {
   if (kind === "fail") throw new Error("as asked");
-  if (kind === "set") items.set(key, { group, rank, log: "" });
+  if (kind === "set") items.set(key, { ...itemOf(group, rank), log: "" });
   if (kind === "delete") items.delete(key);
-  if (kind === "move") Object.assign(items.get(key) ?? {}, { group, rank });
+  if (kind === "move") Object.assign(items.get(key) ?? {}, itemOf(group, rank));
   try {
     // A lookup writes the values that were changed in place, which may then be changed again.
     if (kind === "look") for (const name of Object.keys(indexes)) items.index(name).page({ limit: 1 });
@@ -71,7 +97,10 @@ function versionAt(at: number): ServiceVersion {
     name: "model",
     version: at + 1,
     previous: at > 0 ? versionAt(at - 1) : undefined,
-    collections: { items: collection<Item>().withIndexes(indexes), other: collection<number>() },
+    collections: {
+      items: collection<Item>().withSums("size").withIndexes(indexes),
+      other: collection<number>(),
+    },
     convertEach: converts ? { items: convertTo(at + 1) } : undefined,
     commands: {
       run: (state: Items, actions: Action[]) => void actions.map((each) => act(state, each, indexes)),
@@ -79,6 +108,10 @@ function versionAt(at: number): ServiceVersion {
     queries: {
       page: ({ items }: Items, [name, range]: [string | null, Range]) =>
         (name === null ? items : items.index(name)).page(range as never),
+      totals: ({ items }: Items, [name, range]: [string, IndexRange]) => [
+        items.index(name).count(range),
+        items.index(name).sum("size", range),
+      ],
       keys: ({ items }: Items, [name, range]: [string | null, Range]) => [
         ...(name === null ? items : items.index(name)).keys(range as never),
       ],
@@ -103,7 +136,9 @@ class Machine {
   }
 
   get content(): string[] {
-    return [...this.#tree.entries()].map(({ key, value }) => `${textOfKey(key)}=${decodeUtf8(value)}`);
+    return [...this.#tree.entries()].map(
+      ({ key, value }) => `${textOfKey(key)}=${Buffer.from(value).toString("latin1")}`,
+    );
   }
 
   restart(): void {
@@ -137,10 +172,14 @@ const partsOf = (key: unknown): Parts => (Array.isArray(key) ? key : [key as str
 function compare(one: Parts, other: Parts): number {
   const at = one.findIndex((part, index) => part !== other[index]);
   if (at < 0 || at >= other.length) return one.length - other.length;
+  if (typeof one[at] !== typeof other[at]) return typeof one[at] < typeof other[at] ? -1 : 1;
   return (one[at] as string) < (other[at] as string) ? -1 : 1;
 }
 
-function isIn(parts: Parts, { equals, prefix, from, to }: IndexRange): boolean {
+function isIn(parts: Parts, { equals, prefix, startsWith, from, to }: IndexRange): boolean {
+  const begins = (start: unknown, at: number, { length }: Parts): boolean =>
+    at < length - 1 ? parts[at] === start : typeof parts[at] === "string" && parts[at].startsWith(`${start}`);
+  if (startsWith !== undefined && !partsOf(startsWith).every(begins)) return false;
   if (equals !== undefined && compare(parts, partsOf(equals)) !== 0) return false;
   if (typeof prefix === "string" && !(typeof parts[0] === "string" && parts[0].startsWith(prefix)))
     return false;
@@ -154,7 +193,7 @@ function isIn(parts: Parts, { equals, prefix, from, to }: IndexRange): boolean {
 /** Runs the same history on a machine that restarts and on one that does not. */
 class Run {
   readonly machines: readonly [Machine, Machine];
-  readonly lookups = { answered: 0, refused: 0 };
+  readonly lookups = { answered: 0, refused: 0, repeated: 0 };
   model = new Map<string, Item>();
   readonly #random: () => number;
   readonly #keyCount: number;
@@ -181,9 +220,9 @@ class Run {
       else apply();
     }
     for (const [kind, key, group, rank] of fails ? [] : actions) {
-      if (kind === "set") this.model.set(key, { group, rank, log: "" });
+      if (kind === "set") this.model.set(key, { ...itemOf(group, rank), log: "" });
       if (kind === "delete") this.model.delete(key);
-      if (kind === "move") Object.assign(this.model.get(key) ?? {}, { group, rank });
+      if (kind === "move") Object.assign(this.model.get(key) ?? {}, itemOf(group, rank));
     }
   }
 
@@ -214,11 +253,12 @@ class Run {
     const indexes = Object.entries(PLANS[machine.place]?.[0] ?? {});
     this.#compare(
       null,
-      (_, key) => key,
+      (_, key) => [key],
       isWhole ? {} : this.#rangeOf(() => `k ${this.below(this.#keyCount)}`, null),
     );
-    for (const [name, keyOf] of indexes) {
-      const draw = () => keyOf({ group: this.pick(GROUPS), rank: this.pick(RANKS), log: "" }) ?? 1;
+    for (const [name, index] of indexes) {
+      const keyOf = (item: Item) => keysIn(index, item);
+      const draw = () => this.pick(keyOf({ ...itemOf(this.pick(GROUPS), this.pick(RANKS)), log: "" })) ?? 1;
       if (machine.background.progress().some(({ building }) => building.includes(name))) {
         expect(() => machine.ask("page", [name, {}])).toThrow(/is being built.*try again later/);
         this.lookups.refused += 1;
@@ -229,21 +269,35 @@ class Run {
   #rangeOf(draw: () => IndexKey, index: string | null): IndexRange {
     const [first] = partsOf(draw());
     const ranges = [{ from: draw(), to: draw() }, { prefix: typeof first === "string" ? first : [first] }];
-    const ofIndex = [{ equals: draw() }, { prefix: [first] }, { from: [first], to: draw() }];
+    const startsWith = [...partsOf(draw()).slice(0, this.below(2)), this.pick(GROUPS)];
+    const ofIndex = [
+      { equals: draw() },
+      { prefix: [first] },
+      { from: [first], to: draw() },
+      { startsWith },
+      { startsWith, from: draw() },
+    ];
     return {
       ...this.pick(index === null ? ranges : [...ranges, ...ofIndex]),
       reverse: this.below(2) === 0,
     } as IndexRange;
   }
 
-  #compare(index: string | null, keyOf: (item: Item, key: string) => unknown, range: IndexRange): void {
-    const rows = [...this.model]
-      .filter(([key, item]) => keyOf(item, key) !== undefined && isIn(partsOf(keyOf(item, key)), range))
-      .sort(
-        ([a, one], [b, other]) =>
-          compare(partsOf(keyOf(one, a)), partsOf(keyOf(other, b))) || compare([a], [b]),
-      );
-    if (range.reverse) rows.reverse();
+  #compare(index: string | null, keysOf: (item: Item, key: string) => IndexKey[], range: IndexRange): void {
+    const listed = [...this.model]
+      .flatMap(([key, item]) => keysOf(item, key).map((each) => ({ parts: partsOf(each), key, item })))
+      .filter(({ parts }) => isIn(parts, range))
+      .sort((one, other) => compare(one.parts, other.parts) || compare([one.key], [other.key]));
+    const { reverse, ...bounds } = range;
+    if (reverse) listed.reverse();
+    // A map keeps each entry at its first place.
+    const rows = [...new Map(listed.map(({ key, item }) => [key, item]))];
+    this.lookups.repeated += Number(rows.length < listed.length);
+    if (index !== null && !this.machines[0].background.progress().some(({ summing }) => summing))
+      expect(this.machines[0].ask("totals", [index, bounds])).toEqual([
+        rows.length,
+        rows.reduce((sum, [, { size }]) => sum + size, 0),
+      ]);
     const limit = 1 + this.below(Math.min(1_000, rows.length + 1));
     const found: unknown[] = [];
     for (let after: string | null | undefined = null; after !== undefined;) {
@@ -295,8 +349,9 @@ test.each([1, 2, 3, 5])(
     }
     run.finish();
     expect(Math.min(run.lookups.answered, run.lookups.refused)).toBeGreaterThan(5);
+    expect(run.lookups.repeated).toBeGreaterThan(0);
     const indexIds = run.machines[0].content.flatMap((line) => /^.?##(\d+)#/.exec(line)?.[1] ?? []);
-    expect(new Set(indexIds).size, "the rows of dropped indexes are deleted").toBe(1);
+    expect(new Set(indexIds).size, "the rows of dropped indexes are deleted").toBe(2);
   },
 );
 

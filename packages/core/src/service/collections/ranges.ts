@@ -1,4 +1,4 @@
-import type { OptionNames } from "../../kernel/options.ts";
+import type { Rules } from "../../kernel/rules.ts";
 import type { IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
@@ -9,18 +9,26 @@ import { ACCESS_STEPS, SIZE_STEPS } from "../values/work.ts";
 import type { KeySet } from "./changes.ts";
 import type { EntryAccess } from "./entry-access.ts";
 import { causeOf } from "./errors.ts";
-import { encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
+import { encodeBeginning, encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { type ErrorOf, rowInCursor } from "./page-cursor.ts";
 
-/** Replies list these names, so a further name needs a new feature level. */
-export const BOUND_NAMES = { prefix: true, from: true, to: true } as const;
-const RANGE_NAMES: OptionNames<Range> = { ...BOUND_NAMES, reverse: true, after: true, limit: true };
-const INDEX_RANGE_NAMES: OptionNames<IndexRange> = { equals: true, ...RANGE_NAMES };
+type Names = Readonly<Record<string, true>>;
+
+/** The options of ranges, and those of counts and sums. Replies list them, so a further name needs a feature level. */
+export type RangeNames = Readonly<Record<"range" | "bounds" | "indexRange" | "indexBounds", Names>>;
+
+export function rangeNamesOf({ searches }: Rules): RangeNames {
+  const bounds: Names = { prefix: true, ...(searches && { startsWith: true }), from: true, to: true };
+  const range: Names = { ...bounds, reverse: true, after: true, limit: true };
+  return { range, bounds, indexRange: { equals: true, ...range }, indexBounds: { equals: true, ...bounds } };
+}
 
 /** Throws unless the range of a collection has known members of the right types. */
-export function checkRange(range: Range, errorOf: ErrorOf): void {
-  checkOptions(range, RANGE_NAMES, errorOf);
+export function checkRange(range: Range, names: RangeNames, errorOf: ErrorOf): void {
+  checkOptions(range, names.range, errorOf);
+  if (range.startsWith !== undefined)
+    throw errorOf("startsWith is for keys that are lists: give prefix for texts, or from and to for numbers");
   for (const name of ["prefix", "from", "to"] as const)
     if (range[name] !== undefined && typeof range[name] !== "string")
       throw errorOf(`${name} must be a string`);
@@ -28,12 +36,12 @@ export function checkRange(range: Range, errorOf: ErrorOf): void {
 }
 
 /** Checks the range of an index, and returns the range of the index's rows. */
-export function rangeOfRows(range: IndexRange, errorOf: ErrorOf): Range {
-  checkOptions(range, INDEX_RANGE_NAMES, errorOf);
+export function rangeOfRows(range: IndexRange, names: RangeNames, errorOf: ErrorOf): Range {
+  checkOptions(range, names.indexRange, errorOf);
   checkPaging(range, errorOf);
-  const { equals, prefix, from, to, limit, reverse = false } = range;
+  const { from, to, limit, reverse = false } = range;
   const after = rowAfter(range, errorOf);
-  const encode = (name: keyof IndexRange, encoder: (key: never) => string = encodeIndexKey): string => {
+  const encode: Encode = (name, encoder = encodeIndexKey) => {
     try {
       return encoder(range[name] as never);
     } catch (error) {
@@ -41,22 +49,34 @@ export function rangeOfRows(range: IndexRange, errorOf: ErrorOf): Range {
     }
   };
   // One literal, because each spread would give the range a shape of its own, which slows its readers.
-  const rows = {
+  return {
     after,
     limit,
     reverse,
-    prefix: "",
     from: from === undefined ? "" : encode("from"),
     to: to === undefined ? to : encode("to"),
-  };
-  const beginsEveryKey = Array.isArray(prefix) && prefix.length === 0;
+    prefix: prefixOfRows(range, encode, errorOf),
+  } as Range;
+}
+
+/** Encodes a member of a range, and names that member in an error. */
+type Encode = (name: keyof IndexRange, encoder?: (key: never) => string) => string;
+
+function prefixOfRows(range: IndexRange, encode: Encode, errorOf: ErrorOf): string {
+  const { equals, prefix, startsWith } = range;
   // An `equals` that is undefined by mistake must not select all entries.
   if (equals !== undefined || "equals" in range) {
     if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
-    rows.prefix = rowOf(encode("equals"), "");
-  } else if (prefix !== undefined && !beginsEveryKey)
-    rows.prefix = encode("prefix", typeof prefix === "string" ? encodeTextPrefix : encodeIndexKey);
-  return rows as Range;
+    if (startsWith !== undefined) throw errorOf("give startsWith or equals, not both");
+    return rowOf(encode("equals"), "");
+  }
+  if (startsWith !== undefined) {
+    if (prefix !== undefined) throw errorOf("give startsWith or prefix, not both");
+    return encode("startsWith", encodeBeginning);
+  }
+  if (typeof prefix === "string") return encode("prefix", encodeTextPrefix);
+  const beginsEveryKey = prefix === undefined || (Array.isArray(prefix) && prefix.length === 0);
+  return beginsEveryKey ? "" : encode("prefix");
 }
 
 function rowAfter({ after }: IndexRange, errorOf: ErrorOf) {

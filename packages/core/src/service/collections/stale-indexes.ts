@@ -5,6 +5,7 @@ import { functionGuard } from "../values/function-guard.ts";
 import type { Catalog } from "./catalog.ts";
 import { convertEntry, indexKeysOf, storedData } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
+import { listedKeyCount } from "./key-lists.ts";
 import type { IndexRecord, Layout } from "./layout.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { firstOf } from "./ranges.ts";
@@ -51,7 +52,7 @@ export function continueCheck(catalog: Catalog, table: Table, layout: Layout, en
       break;
     }
     for (const { id } of staleIn(table, layout, key, entry)) stale.add(id);
-    count += 1;
+    count += 1 + listedKeyCount(entry);
     bytes += entry.json.length * layout.indexes.length;
   }
   catalog.rebuild(layout, stale);

@@ -1,14 +1,16 @@
-import type { CollectionPage, IndexKey, Range } from "../interface/collection-types.ts";
+import type { Total } from "../../state-tree/totals.ts";
+import type { CollectionPage, IndexKey, KeyType, Range } from "../interface/collection-types.ts";
 import { quoted } from "../storage/entries.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countValue } from "../values/function-guard.ts";
-import type { Changes, KeySet } from "./changes.ts";
+import type { Changes } from "./changes.ts";
 import type { EntryAccess } from "./entry-access.ts";
-import { duplicateKey } from "./errors.ts";
+import { causeOf, duplicateKey } from "./errors.ts";
+import { encodeBeginning } from "./index-key.ts";
 import { checkKeyCursor, checkWithin, type ErrorOf } from "./page-cursor.ts";
-import { BOUND_NAMES, checkRange, limited, pageOf } from "./ranges.ts";
+import { boundsOf, checkRange, limited, pageOf } from "./ranges.ts";
 import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
 import { showKey, storedKey } from "./typed-keys.ts";
@@ -66,7 +68,7 @@ export class StoredCollection {
     const access = this.#access;
     const range = this.#storedRange(given);
     const errorOf = this.#rangeError;
-    checkRange(range, errorOf);
+    checkRange(range, this.#table.rangeNames, errorOf);
     checkKeyCursor(range, (key) => this.#table.has(key), errorOf);
     if (range.after) checkWithin(range, range.after, errorOf);
     const { entries, last } = pageOf(
@@ -79,11 +81,11 @@ export class StoredCollection {
   }
 
   count(range?: Range<IndexKey>): number {
-    return totalOf(this.#table, "count", (errorOf) => this.#select(range, errorOf)).count;
+    return totalOf(this.#table, "count", (errorOf) => this.#total(range, false, errorOf)).count;
   }
 
   sum(field: string, range?: Range<IndexKey>): number {
-    return sumOf(this.#table, this.#changes, field, (errorOf) => this.#select(range, errorOf));
+    return sumOf(this.#table, this.#changes, field, (errorOf) => this.#total(range, true, errorOf));
   }
 
   index(name: string): StoredIndex {
@@ -99,7 +101,7 @@ export class StoredCollection {
 
   #entriesIn(given: Range<IndexKey>): Iterable<unknown> {
     const range = this.#storedRange(given);
-    checkRange(range, this.#rangeError);
+    checkRange(range, this.#table.rangeNames, this.#rangeError);
     return limited(this.#access.entriesIn(range), range.limit);
   }
 
@@ -115,14 +117,25 @@ export class StoredCollection {
       if (range[bound] !== undefined) stored[bound] = storedKey(name, type, range[bound], type !== "number");
     if (range.after !== undefined && range.after !== null)
       stored["after"] = storedKey(name, type, range.after);
+    if (range.startsWith !== undefined && type !== "number" && "startsWith" in this.#table.rangeNames.range)
+      Object.assign(stored, { prefix: this.#beginningOf(range, type), startsWith: undefined });
     return stored;
   }
 
-  #select(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [KeySet, Range] {
-    checkOptions(range, BOUND_NAMES, errorOf);
+  #beginningOf({ prefix, startsWith }: Range<IndexKey>, type: KeyType): string {
+    if (prefix !== undefined) throw this.#rangeError("give startsWith or prefix, not both");
+    try {
+      return encodeBeginning(startsWith, (parts) => storedKey(this.#table.name, type, parts, true));
+    } catch (error) {
+      throw this.#rangeError(`startsWith: ${causeOf(error)}`);
+    }
+  }
+
+  #total(range: Range<IndexKey> | undefined, withSums: boolean, errorOf: ErrorOf): Total {
+    checkOptions(range, this.#table.rangeNames.bounds, errorOf);
     const stored = this.#storedRange(range ?? {});
-    checkRange(stored, errorOf);
-    return [this.#table.keys, stored];
+    checkRange(stored, this.#table.rangeNames, errorOf);
+    return this.#table.keys.total(...boundsOf(stored), withSums);
   }
 
   readonly #rangeError: ErrorOf = (message) => new Error(`a range of ${this.#table.name}: ${message}`);

@@ -7,12 +7,13 @@ import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countAccess, countValue } from "../values/function-guard.ts";
 import { ACCESS_STEPS, WORK } from "../values/work.ts";
-import type { Changes, KeySet } from "./changes.ts";
+import type { Changes } from "./changes.ts";
+import { DistinctEntries, hasOneKey } from "./distinct-entries.ts";
 import type { EntryAccess } from "./entry-access.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { checkIndexCursor, checkWithin, cursorOf, type ErrorOf } from "./page-cursor.ts";
-import { BOUND_NAMES, boundsOf, limited, pageOf, rangeOfRows } from "./ranges.ts";
+import { boundsOf, limited, pageOf, rangeOfRows } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
 /** An index as a service's functions get it. */
@@ -46,34 +47,51 @@ export class StoredIndex {
   page(range: IndexRange = {}): CollectionPage<Json, IndexKey> {
     const access = this.#access;
     const rows = this.#rangeOfRows(range);
-    const places = access.rowsIn(this.#completeId(), rows, rows.limit ?? COLLECTION_LIMITS.pageEntries);
+    const id = this.#completeId();
+    const ahead = rows.limit ?? COLLECTION_LIMITS.pageEntries;
+    const distinct = this.#distinctIn(id, rows);
+    const places = distinct?.rows(ahead, true) ?? access.rowsIn(id, rows, ahead);
     const { entries, last } = pageOf(access, { places, areRows: true }, rows, this.#rangeError);
-    if (last === undefined) return { entries, more: false };
-    return { entries, more: true, next: cursorOf(this.#identity(), rows, access.textAt(last)) };
+    const end = last === undefined ? distinct?.stoppedAt : access.textAt(last);
+    if (end === undefined) return { entries, more: false };
+    return { entries, more: true, next: cursorOf(this.#identity(), rows, end) };
   }
 
   count(range?: IndexRange): number {
-    return totalOf(this.#table, "count", (errorOf) => this.#select(range, errorOf)).count;
+    return totalOf(this.#table, "count", (errorOf) => this.#total(range, false, errorOf)).count;
   }
 
   sum(field: string, range?: IndexRange): number {
-    return sumOf(this.#table, this.#changes, field, (errorOf) => this.#select(range, errorOf));
+    return sumOf(this.#table, this.#changes, field, (errorOf) => this.#total(range, true, errorOf));
   }
 
-  #select(range: IndexRange | undefined, errorOf: ErrorOf): [KeySet, Range] {
-    checkOptions(range, { equals: true, ...BOUND_NAMES }, errorOf);
+  #total(range: IndexRange | undefined, withSums: boolean, errorOf: ErrorOf): Total {
+    checkOptions(range, this.#table.rangeNames.indexBounds, errorOf);
     const rows = this.#rangeOfRows(range ?? {}, errorOf);
-    return [this.#table.rows(this.#completeId()), rows];
+    const id = this.#completeId();
+    const distinct = withSums || !hasOneKey(rows) ? this.#distinctIn(id, rows) : undefined;
+    return distinct?.total(withSums) ?? this.#table.rows(id).total(...boundsOf(rows), withSums);
+  }
+
+  /** Undefined for an index with one key for each entry. */
+  #distinctIn(id: number, rows: Range): DistinctEntries | undefined {
+    const table = this.#table;
+    return table.rules.severalKeys.has(this.#name)
+      ? new DistinctEntries(table, this.#access, id, rows)
+      : undefined;
   }
 
   #entriesIn(range: IndexRange = {}, withValues = false): Iterable<unknown> {
     const rows = this.#rangeOfRows(range);
     const ahead = withValues ? (rows.limit ?? Number.POSITIVE_INFINITY) : 0;
-    return limited(this.#access.entriesByIndex(this.#completeId(), rows, ahead), rows.limit);
+    const id = this.#completeId();
+    const entries =
+      this.#distinctIn(id, rows)?.entries(ahead) ?? this.#access.entriesByIndex(id, rows, ahead);
+    return limited(entries, rows.limit);
   }
 
   #rangeOfRows(range: IndexRange, errorOf = this.#rangeError): Range {
-    const rows = rangeOfRows(range, errorOf);
+    const rows = rangeOfRows(range, this.#table.rangeNames, errorOf);
     if (typeof range.after === "string") checkIndexCursor(this.#identity(), rows, range.after, errorOf);
     if (typeof rows.after === "string") checkWithin(rows, rows.after, errorOf);
     return rows;
@@ -101,8 +119,8 @@ export class StoredIndex {
 
 freezeClass(StoredIndex);
 
-/** Checks the range of a count or sum, and returns what it selects. */
-type Select = (errorOf: ErrorOf) => [KeySet, Range];
+/** Checks the range of a count or sum, and returns its totals. */
+type Select = (errorOf: ErrorOf) => Total;
 
 /** The sum of a field over a range of a collection or an index. */
 export function sumOf(table: Table, changes: Changes, field: string, select: Select): number {
@@ -118,10 +136,9 @@ export function sumOf(table: Table, changes: Changes, field: string, select: Sel
   return numberOf(totalOf(table, "sum", select).sums[columns?.[at] ?? at]);
 }
 
-/** The totals that the ordered tree keeps for such a range. */
+/** The totals of such a range. */
 export function totalOf({ name }: Table, method: "count" | "sum", select: Select): Total {
-  const [keys, bounds] = select((message) => new Error(`a ${method} in ${name}: ${message}`));
-  return keys.total(...boundsOf(bounds), method === "sum");
+  return select((message) => new Error(`a ${method} in ${name}: ${message}`));
 }
 
 /** The refusal of a read of an index or a sum that lacks outdated entries. */

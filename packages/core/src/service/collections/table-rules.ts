@@ -20,7 +20,8 @@ const PART_TYPES: readonly unknown[] = ["string", "number", "boolean"];
 
 /** Throws a TypeError for a mistake. */
 export function tableRulesOf(name: string, declared: Declared): TableRules {
-  if (declared.keptKeyType) return { keyType: declared.keptKeyType, unique: new Set(), sums: [] };
+  if (declared.keptKeyType)
+    return { keyType: declared.keptKeyType, unique: new Set(), severalKeys: new Set(), sums: [] };
   const mistake = (message: string): Error => new TypeError(`the collection ${name}: ${message}`);
   const { keyType = "string", sums = [] } = declared;
   const withOptions = Object.entries(declared.indexes ?? {}).filter(([, index]) => hasOptions(index));
@@ -31,6 +32,7 @@ export function tableRulesOf(name: string, declared: Declared): TableRules {
   return {
     keyType: keyType === "string" ? undefined : keyType,
     unique: new Set(withOptions.filter(([, { unique }]) => unique).map(([index]) => index)),
+    severalKeys: new Set(withOptions.filter(([, { keys }]) => keys !== undefined).map(([index]) => index)),
     sums: summedFields(sums, mistake),
     mistake: mistakeOf(name, declared),
   };
@@ -46,16 +48,21 @@ function mistakeOf(name: string, { misusedMethod }: Declared): string | undefine
   );
 }
 
-/** Whether an index is declared as `{ key, unique }`, and not by its key function alone. */
-export function hasOptions(index: unknown): index is { readonly key?: unknown } {
-  return typeof index === "object" && index !== null && ("key" in index || "unique" in index);
+interface IndexOptions {
+  readonly key?: unknown;
+  readonly keys?: unknown;
+  readonly unique?: unknown;
 }
 
-function checkIndexOptions(
-  options: { key?: unknown; unique?: unknown },
-  mistake: (message: string) => Error,
-): void {
-  checkOptionNames(options, { key: true, unique: true }, mistake);
+/** Whether an index is declared as `{ key, unique }` or `{ keys }`, and not by its key function alone. */
+export function hasOptions(index: unknown): index is IndexOptions {
+  if (typeof index !== "object" || index === null) return false;
+  return "key" in index || "unique" in index || Object.hasOwn(index, "keys");
+}
+
+function checkIndexOptions(options: IndexOptions, mistake: (message: string) => Error): void {
+  checkOptionNames(options, { key: true, keys: true, unique: true }, mistake);
+  if (options.key !== undefined && options.keys !== undefined) throw mistake("give key or keys, not both");
   if (typeof (options.unique ?? false) !== "boolean") throw mistake("unique must be a boolean");
 }
 

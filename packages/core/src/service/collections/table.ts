@@ -11,8 +11,8 @@ import { type Changes, type KeySet, PREFIXES } from "./changes.ts";
 import { amountsOf, convertEntry, indexKeysOf, readValue, storedData } from "./entry-functions.ts";
 import { conversionFailed, indexKeyFailed } from "./errors.ts";
 import { isScanned, type Layout, type NextLayout } from "./layout.ts";
-import { firstOf } from "./ranges.ts";
-import { type EntryWrite, NO_KEYS, type StoredEntry } from "./stored-entry.ts";
+import { firstOf, type RangeNames } from "./ranges.ts";
+import { type EntryWrite, type IndexedEntry, NO_KEYS, type StoredEntry } from "./stored-entry.ts";
 import { givenKey, shownKey } from "./typed-keys.ts";
 import { UniqueIndexes } from "./unique-indexes.ts";
 
@@ -20,6 +20,7 @@ import { UniqueIndexes } from "./unique-indexes.ts";
 export interface Storage {
   readonly changes: Changes;
   readonly catalog: Catalog;
+  readonly rangeNames: RangeNames;
   /** The invocation of the running command or query. */
   invocation: Invocation | undefined;
 }
@@ -40,6 +41,7 @@ export abstract class Table {
   readonly keys: KeySet;
   readonly failedKeys: KeySet;
   readonly unique: UniqueIndexes;
+  readonly rangeNames: RangeNames;
   protected readonly catalog: Catalog;
   readonly #storage: Storage;
 
@@ -51,6 +53,7 @@ export abstract class Table {
     this.rules = rules;
     this.#storage = storage;
     this.catalog = storage.catalog;
+    this.rangeNames = storage.rangeNames;
     this.unique = new UniqueIndexes(this, storage.changes);
     this.keys = storage.changes.keysWith(PREFIXES.ofEntries(name));
     this.failedKeys = storage.changes.keysWith(PREFIXES.ofFailedKeys(name));
@@ -61,6 +64,12 @@ export abstract class Table {
 
   /** The key must have an entry. */
   abstract entry(key: string): StoredEntry;
+
+  /** As {@link entry}, without the value. */
+  indexed(key: string): IndexedEntry {
+    const { indexKeys, amounts = "", json } = this.entry(key);
+    return { indexKeys, amounts, bytes: json.length };
+  }
 
   /** Writes an entry and its rows in the indexes, without any check. */
   abstract store(layout: Layout, write: EntryWrite): void;
@@ -134,15 +143,12 @@ export abstract class Table {
     return generation < layout.generation && failure?.[0] !== layout.pass;
   }
 
-  /**
-   * Converts and indexes an outdated entry, or marks the entry as failed. Returns the size of the JSON that
-   * was written.
-   */
-  update(layout: Layout, key: string, entry: StoredEntry, onError?: (error: Error) => void): number {
+  /** Converts and indexes an outdated entry, or marks the entry as failed. Returns the entry with its new value. */
+  update(layout: Layout, key: string, entry: StoredEntry, onError?: (error: Error) => void): StoredEntry {
     const updated = this.tryUpdate(layout, key, entry);
     if (!(updated instanceof Error)) {
       this.replace(layout, { key, old: entry, next: updated });
-      return updated.json.length;
+      return updated;
     }
     if (entry.failure === undefined) {
       this.failedKeys.add(key);
@@ -150,7 +156,7 @@ export abstract class Table {
     }
     this.storeFailed(layout, key, { ...entry, failure: [layout.pass, updated.message] });
     onError?.(updated);
-    return entry.json.length;
+    return entry;
   }
 
   /** The entry as it would be up to date, or the reason why a user's function fails for it. */

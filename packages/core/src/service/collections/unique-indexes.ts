@@ -2,6 +2,7 @@ import type { CollectionRules } from "../storage/collection-rules.ts";
 import type { Changes, KeySet } from "./changes.ts";
 import { duplicateKey, indexBuilding, indexIncomplete } from "./errors.ts";
 import { decodeIndexKey, hasNull, keyInRow, rowOf } from "./index-key.ts";
+import { isKeyList, keysOfEntry } from "./key-lists.ts";
 import type { IndexRecord, Layout } from "./layout.ts";
 import { firstOf, keysIn } from "./ranges.ts";
 import type { EntryWrite, StoredEntry } from "./stored-entry.ts";
@@ -31,8 +32,10 @@ export class UniqueIndexes {
    * because values that were changed in place are written in no particular order.
    */
   checkWrite(layout: Layout, write: EntryWrite, isDeferred: boolean): void {
+    let kept: IndexRecord | undefined;
     for (const [index, indexKey] of newKeysOf(layout, write)) {
-      if (!index.isComplete) this.#checkKept(layout, write, index);
+      if (!index.isComplete && index !== kept) this.#checkKept(layout, write, index);
+      kept = index;
       const check = (holdersMax: number): void => {
         if (this.#holdersOf(index, indexKey).length > holdersMax) throw this.#refusal(index, indexKey);
       };
@@ -73,7 +76,7 @@ export class UniqueIndexes {
         `the unique index ${name} of ${layout.name} cannot check a new key until all failed entries are repaired`,
       );
     const before = old && this.#table.tryUpdate(layout, key, old);
-    if (!(before instanceof Error) && before?.indexKeys.get(id) === next?.indexKeys.get(id)) return;
+    if (!(before instanceof Error) && addedKeys(id, before, next).length === 0) return;
     throw indexBuilding(
       { collection: layout.name, index: name },
       `the unique index ${name} of ${layout.name} is being built, and cannot check a new key: try again later`,
@@ -96,8 +99,17 @@ export class UniqueIndexes {
 
 /** The keys in unique indexes that a write gives its entry. */
 function newKeysOf({ indexes }: Pick<Layout, "indexes">, { old, next }: EntryWrite): [IndexRecord, string][] {
-  return indexes.flatMap((index): [IndexRecord, string][] => {
-    const key = index.isUnique && next?.indexKeys.get(index.id);
-    return key === undefined || key === old?.indexKeys.get(index.id) || hasNull(key) ? [] : [[index, key]];
-  });
+  return indexes.flatMap((index): [IndexRecord, string][] =>
+    index.isUnique ? addedKeys(index.id, old, next).map((key) => [index, key]) : [],
+  );
+}
+
+/** Leaves out the keys with a null, which may repeat. */
+function addedKeys(id: number, old: StoredEntry | undefined, next: StoredEntry | undefined): string[] {
+  const from = old?.indexKeys.get(id);
+  const to = next?.indexKeys.get(id);
+  if (to === undefined || to === from) return [];
+  if (!(isKeyList(from) || isKeyList(to))) return hasNull(to) ? [] : [to];
+  const before = new Set(keysOfEntry(from));
+  return keysOfEntry(to).filter((key) => !(before.has(key) || hasNull(key)));
 }

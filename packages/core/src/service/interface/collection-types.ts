@@ -2,6 +2,8 @@
 export interface Range<Key = string> {
   /** Only keys that begin with this text, or with these parts. */
   readonly prefix?: Exclude<KeyStart<Key>, number>;
+  /** For keys that are lists: whole first parts, and then the beginning of a text. `["acme", "Mü"]` finds `["acme", "Müller"]`. */
+  readonly startsWith?: Beginning<Key> | undefined;
   /** Inclusive lower bound of the keys. */
   readonly from?: KeyStart<Key>;
   /** Exclusive upper bound of the keys. */
@@ -80,8 +82,21 @@ export type IndexKey = KeyPart | readonly [KeyPart | null, ...(KeyPart | null)[]
  */
 export type KeyFunction<Value, Key = string> = (value: Value, key: Key) => IndexKey | null | undefined;
 
+/** Computes all keys of an entry in an index. Equal keys count once, and null and undefined are left out. */
+export type KeysFunction<Value, Key = string> = (
+  value: Value,
+  key: Key,
+) => readonly (IndexKey | null | undefined)[] | null | undefined;
+
 /** A key, or the first parts of a key of several parts. */
 type KeyStart<Key> = Key extends readonly [...infer First, unknown] ? Readonly<Key> | KeyStart<First> : Key;
+
+/** The first parts of a key of several parts, up to one that is a text. */
+type Beginning<Key> = Key extends readonly [...infer First, infer Last]
+  ? ([Extract<Last, string>] extends [never] ? never : readonly [...First, string]) | Beginning<First>
+  : Key extends readonly [unknown, ...infer Others]
+    ? readonly [...Others, string]
+    : never;
 
 /** Selects entries by their keys in an index. */
 export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "limit"> {
@@ -89,6 +104,8 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
   readonly equals?: Readonly<Key>;
   /** A text with which the key begins, or a list of the key's first parts. */
   readonly prefix?: string | (Key extends readonly unknown[] ? KeyStart<Key> : never) | undefined;
+  /** Whole first parts of the key, and then the beginning of a text. `["acme", "Mü"]` finds `["acme", "Müller"]`. */
+  readonly startsWith?: Beginning<Key> | undefined;
   /** Inclusive lower bound of the keys. */
   readonly from?: KeyStart<Key> | undefined;
   /** Exclusive upper bound of the keys. */
@@ -99,8 +116,8 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
 
 /**
  * The entries of a collection, ordered by their keys in an index and then by their own keys. A lookup sees
- * the changes that its command has made before, and yields each entry once. It throws while the index is
- * being built.
+ * the changes that its command has made before, and yields each entry once, also if the entry has several keys in
+ * the range. It throws while the index is being built.
  */
 export interface CollectionIndex<Value, Key = IndexKey, Own = string> {
   /** Iterates over the entries' own keys and their values. */
@@ -134,8 +151,8 @@ export interface OrderedCollection<Value, Key = string, Summed = never, Keys = u
 /** An index with all its methods. */
 export interface OrderedIndex<Value, Key = IndexKey, Own = string, Summed = never>
   extends CollectionIndex<Value, Key, Own> {
-  /** The number of entries in a range. Reads no entries. */
+  /** The number of entries in a range. Only an index with `keys` goes through the range, unless that has `equals`. */
   count(range?: Bounds<IndexRange<Key>>): number;
-  /** The sum over a range of a field that `withSums` has declared. Reads no entries. */
+  /** The sum over a range of a field that `withSums` has declared. Only an index with `keys` reads the entries. */
   sum(field: Summed, range?: Bounds<IndexRange<Key>>): number;
 }

@@ -29,6 +29,8 @@ export interface TableRules {
   readonly keyType: KeyType | undefined;
   /** The names of the unique indexes. */
   readonly unique: ReadonlySet<string>;
+  /** The names of the indexes whose function returns several keys. */
+  readonly severalKeys: ReadonlySet<string>;
   /** The summed fields, sorted. */
   readonly sums: readonly string[];
   /** Why the version cannot store the collection. A stored program may have such a predecessor, so it must load. */

@@ -6,6 +6,7 @@ import { SIZE_STEPS } from "../../values/work.ts";
 import { PREFIXES } from "../changes.ts";
 import { checkValue } from "../entry-functions.ts";
 import { rowOf } from "../index-key.ts";
+import { isKeyList, replaceListedRows } from "../key-lists.ts";
 import { builtIndexes, type Layout } from "../layout.ts";
 import type { EntryWrite, StoredEntry } from "../stored-entry.ts";
 import { type Storage, Table } from "../table.ts";
@@ -118,6 +119,8 @@ export class TextTable extends Table {
     countSize(SIZE_STEPS.keyCharacter * key.length);
     const rows = this.rows(id);
     const amounts = next?.amounts ?? "";
+    // A preparation can build such an index for a version that comes into force with a raise.
+    if (isKeyList(from) || isKeyList(to)) return replaceListedRows(rows, { key, from, to, amounts });
     if (from === to && to !== undefined) return rows.setAmounts(rowOf(to, key), amounts);
     if (from !== undefined) rows.remove(rowOf(from, key));
     if (to !== undefined) rows.add(rowOf(to, key), amounts);

@@ -1,5 +1,5 @@
 import type { EntryBytes } from "../../../state-tree/sorted-entries.ts";
-import { writeKeyText } from "../../../state-tree/text-keys.ts";
+import { keyOfText, writeKeyText } from "../../../state-tree/text-keys.ts";
 import { NO_SUMS, type Total } from "../../../state-tree/totals.ts";
 import { type ByteRange, copyRange, NO_BYTES, rangeOf, sizeOf } from "../../../wire/byte-ranges.ts";
 import { type StateObserver, seenDownTo, seenUpTo } from "../../interface/state-observer.ts";
@@ -163,8 +163,9 @@ export class KeySpace implements KeySet {
     return this.read(this.entryOfText(key)).row !== null;
   }
 
-  add(key: string): void {
-    this.writeAmounts(this.open(this.entryOfText(key)), NO_BYTES);
+  add(key: string, amounts = ""): void {
+    const entry = this.open(this.entryOfText(key));
+    this.writeAmounts(entry, amounts === "" ? NO_BYTES : rangeOf(keyOfText(amounts)));
   }
 
   remove(key: string): void {

@@ -1,6 +1,6 @@
 import { present } from "../../../kernel/invariant.ts";
 import type { EntryBytes } from "../../../state-tree/sorted-entries.ts";
-import { writeKeyText } from "../../../state-tree/text-keys.ts";
+import { textOfKey, writeKeyText } from "../../../state-tree/text-keys.ts";
 import { areSameBytes, type ByteRange, NO_BYTES, rangeOf, sizeOf } from "../../../wire/byte-ranges.ts";
 import { decodeRange } from "../../../wire/range-views.ts";
 import type { CollectionRules } from "../../storage/collection-rules.ts";
@@ -11,12 +11,14 @@ import { PREFIXES } from "../changes.ts";
 import { amountsOfValue, checkCopy, freeze, indexKeyOf } from "../entry-functions.ts";
 import { boundedPartsOf } from "../index-key.ts";
 import { partsBytesMax, writeParts } from "../key-bytes.ts";
+import { encodeKeyList, holdsKeyList, replaceListedRows } from "../key-lists.ts";
 import { builtIndexes, type IndexRecord, type Layout } from "../layout.ts";
 import { COLLECTION_LIMITS } from "../limits.ts";
 import {
   failureOf,
   findIndexKey,
   INDEX_KEY_OVERHEAD,
+  indexKeysIn,
   JSON_BODY,
   keysOf,
   type RowHeader,
@@ -27,7 +29,7 @@ import type { RowLayout } from "../rows/row-layout.ts";
 import { entryOfRow } from "../rows/row-reader.ts";
 import { declaredLayoutOf } from "../rows/schema-layout.ts";
 import { layoutTextOf, SCALAR, widened } from "../rows/used-layout.ts";
-import type { EntryWrite, StoredEntry } from "../stored-entry.ts";
+import type { EntryWrite, IndexedEntry, StoredEntry } from "../stored-entry.ts";
 import { type Storage, Table } from "../table.ts";
 import type { KeySpace } from "./key-space.ts";
 import type { OpenChanges } from "./open-changes.ts";
@@ -87,6 +89,16 @@ export class RowTable extends Table {
     return this.#decode(this.readRow(present(row, "an entry for each key")));
   }
 
+  override indexed(key: string): IndexedEntry {
+    const { row } = this.keys.read(this.keys.entryOfText(key));
+    const { keys, amounts, body } = this.readRow(present(row, "an entry for each key"));
+    return {
+      indexKeys: indexKeysIn(keys),
+      amounts: textOf(amounts) ?? "",
+      bytes: sizeOf(keys) + sizeOf(body),
+    };
+  }
+
   override saveValue(key: string): void {
     this.#changes.values?.saveOne(this.keys.open(this.keys.entryOfText(key)));
   }
@@ -128,9 +140,11 @@ export class RowTable extends Table {
     checkCopy(name, rules, entry, value);
     if (layout.indexes.length === 0) return NO_BYTES;
     freeze(value);
-    const keys = layout.indexes.map((index) =>
-      indexKeyOf(this, index.name, { key: entry, value }, this.#encodeKey),
-    );
+    const hasLists = rules.severalKeys.size > 0;
+    const keys = layout.indexes.map((index) => {
+      const encode = hasLists && rules.severalKeys.has(index.name) ? this.#encodeKeyList : this.#encodeKey;
+      return indexKeyOf(this, index.name, { key: entry, value }, encode);
+    });
     const { memory } = this.#changes;
     let at = memory.reserve(keys.reduce((sum, key) => sum + (key ? INDEX_KEY_OVERHEAD + sizeOf(key) : 0), 0));
     for (let index = 0; index < keys.length; index += 1) {
@@ -148,6 +162,14 @@ export class RowTable extends Table {
     return memory.take(writeParts(parts, memory.bytes, start));
   };
 
+  readonly #encodeKeyList = (keys: unknown): ByteRange | undefined => {
+    const list = encodeKeyList(keys);
+    if (list === undefined) return undefined;
+    const { memory } = this.#changes;
+    const start = memory.reserve(3 * list.length);
+    return memory.take(writeKeyText(list, memory.bytes, start));
+  };
+
   #bytesOf(amounts: string): ByteRange {
     const { memory } = this.#changes;
     const start = memory.reserve(amounts.length);
@@ -160,7 +182,9 @@ export class RowTable extends Table {
     const mayConflict = ({ id, isUnique, isComplete }: IndexRecord): boolean => {
       const key = isUnique && findIndexKey(next.keys, id);
       if (key === undefined || areSameKeys(key, findIndexKey(old?.keys ?? NO_BYTES, id))) return false;
-      return !isComplete || this.rows(id).hasKeyAfter(this.rows(id).rowOf(key, NO_BYTES));
+      return (
+        !isComplete || holdsKeyList(key) || this.rows(id).hasKeyAfter(this.rows(id).rowOf(key, NO_BYTES))
+      );
     };
     if (!layout.indexes.some(mayConflict)) return;
     const write = { key: entry.text, old: old ? this.#decode(old) : undefined, next: this.#decode(next) };
@@ -221,6 +245,12 @@ export class RowTable extends Table {
     if (!hasMoved && areSameBytes(from.amounts, to.amounts)) return;
     const rows = this.rows(id);
     countSize(sizeOf(entry) / 2);
+    if (holdsKeyList(before) || holdsKeyList(after)) {
+      const amounts = textOf(to.amounts) ?? "";
+      if (hasMoved)
+        replaceListedRows(rows, { key: entry.text, from: textOf(before), to: textOf(after), amounts });
+      return;
+    }
     if (hasMoved && before !== undefined) rows.erase(rows.open(rows.rowOf(before, entry)));
     if (after !== undefined) rows.writeAmounts(rows.open(rows.rowOf(after, entry)), to.amounts);
   }
@@ -278,6 +308,10 @@ export class RowTable extends Table {
 
 function headerOf({ row }: OpenEntry): RowHeader | null {
   return row && readRow(row.bytes, row.valueStart, row.end);
+}
+
+function textOf(range: ByteRange | undefined): string | undefined {
+  return range && textOfKey(range.bytes, range.start, range.end);
 }
 
 function areSameKeys(one: ByteRange | undefined, other: ByteRange | undefined): boolean {

@@ -3,6 +3,7 @@ import { encodeAmounts, splitAmounts } from "../../../state-tree/totals.ts";
 import type { Derived, NextCollection, NextVersion } from "../../interface/preparation.ts";
 import { functionGuard } from "../../values/function-guard.ts";
 import type { Catalog } from "../catalog.ts";
+import { isKeyList, listedKeyCount } from "../key-lists.ts";
 import { builtIndexes, columnsOf, isScanned, type Layout, type NextLayout } from "../layout.ts";
 import { COLLECTION_LIMITS } from "../limits.ts";
 import type { StoredEntry } from "../stored-entry.ts";
@@ -124,7 +125,8 @@ export class PreparationStep {
     const derived = declared.derive(key, old.json, due);
     if (typeof derived === "string") return derived;
     this.#separateChanged(subject, old, derived);
-    const entry = withDerived(old, next, derived);
+    const entry = withDerived(old, subject, derived);
+    this.#entries += listedKeyCount(entry);
     const changed = next.indexes.filter(({ id }) => entry.indexKeys.get(id) !== old.indexKeys.get(id));
     if (changed.length === 0 && entry.amounts === old.amounts) return null;
     const duplicate = table.unique.holderOf(changed, { key, old, next: entry });
@@ -159,8 +161,12 @@ export class PreparationStep {
   }
 }
 
-function withDerived(entry: StoredEntry, { indexes, columns }: NextLayout, derived: Derived): StoredEntry {
+function withDerived(entry: StoredEntry, { layout, next }: Subject, derived: Derived): StoredEntry {
+  const { indexes, columns } = next;
   const indexKeys = new Map(entry.indexKeys);
+  // The lists of abandoned preparations would add up until the row fits into no page.
+  for (const [id, key] of indexKeys)
+    if (isKeyList(key) && !layout.indexes.some((index) => index.id === id)) indexKeys.delete(id);
   for (const [at, { id }] of indexes.entries()) {
     const key = derived.indexKeys[at];
     if (key === undefined) indexKeys.delete(id);
