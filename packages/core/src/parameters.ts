@@ -122,8 +122,8 @@ export interface Parameters {
    */
   readonly retention?: Retentions | undefined;
   /**
-   * The share of each identity that `shares` does not name: the most that the entries which it created or
-   * enlarged last may take. Unlimited if absent.
+   * The share of each identity that `shares` does not name: the most that it may have added to the
+   * entries that exist. Unlimited if absent.
    */
   readonly shareBytes?: number | undefined;
   /** The shares of single identities in bytes, by their ids. */

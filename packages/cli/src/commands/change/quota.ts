@@ -44,7 +44,7 @@ retention. --log and --audit cannot exceed replica.json. A lower --idempotency d
 and a call that is repeated with the key of a deleted record executes again.
 
 A share is a fixed limit that takes the place of the reserve. Shares apply to the store and to collections.
-An entry counts for the client that created or enlarged it last, if that client had a share then.
+A client pays for the entries that it creates and for what it adds to others, if it has a share then.
 All users of a gateway's key are one client, and so are all certified users of an organisation.
 A client whose own share is set to none gets the share for each client.
 A share also limits the client's replies, and its idempotency records. A client that holds more than its share of

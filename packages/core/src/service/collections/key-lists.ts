@@ -23,7 +23,9 @@ export function encodeKeyList(given: unknown): string | undefined {
     countSize(SIZE_STEPS.item);
     if (key !== undefined && key !== null) keys.add(encodeIndexKey(key));
     if (keys.size > keysOfEntryMax)
-      throw new Error(`an entry may have ${keysOfEntryMax} different keys in an index, and this one has more`);
+      throw new Error(
+        `an entry may have ${keysOfEntryMax} different keys in an index, and this one has more`,
+      );
   }
   if (keys.size === 0) return undefined;
   const list = MARK + [...keys].sort().join(MARK);
@@ -40,6 +42,14 @@ export function isKeyList(stored: string | undefined): boolean {
 /** As {@link isKeyList}, for the bytes in a row's header. */
 export function holdsKeyList(stored: ByteRange | undefined): boolean {
   return stored !== undefined && stored.bytes[stored.start] === PART_END;
+}
+
+/** The number of keys in the bytes of a list. */
+export function keyCountIn({ bytes, start, end }: ByteRange): number {
+  let count = 1;
+  for (let at = start + 1; at < end; at += 1)
+    if (bytes[at] === PART_END && bytes[at - 1] === PART_END) count += 1;
+  return count;
 }
 
 /** The encoded keys of an entry in an index of either kind, in ascending order. */

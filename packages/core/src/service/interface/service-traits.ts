@@ -96,6 +96,8 @@ export interface ServiceTraits {
   readonly steps?: CommandSteps | undefined;
   /** Whether an entry is users' data. The quota refuses no growth of others, which a deletion or a read may cause. */
   isData(key: Uint8Array): boolean;
+  /** The size of what indexes store for an entry. It follows from the entry alone, and counts in its payers' shares. */
+  readonly indexBytesOf?: ((key: Uint8Array, value: Uint8Array) => number) | undefined;
   /** Whether the quota can refuse the events of a command that stores no data. */
   readonly countsLoneEvents: boolean;
   /** Null if the service keeps no history yet. */

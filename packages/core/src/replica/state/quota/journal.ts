@@ -1,4 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import type { Rules } from "../../../kernel/rules.ts";
 import type { ServiceTraits } from "../../../service/interface/service-traits.ts";
 import type { Entries } from "../../../state-tree/state-tree.ts";
 import { hashedKeyOf } from "../../../state-tree/text-keys.ts";
@@ -27,11 +28,13 @@ interface Undoable extends EntryChange {
 export class Journal {
   readonly #entries: Entries;
   readonly #hash: Hash;
+  readonly #sizeOf: EntrySize;
   readonly #changes = new Map<string, Undoable>();
 
-  constructor(entries: Entries, hash: Hash) {
+  constructor(entries: Entries, hash: Hash, sizeOf: EntrySize) {
     this.#entries = entries;
     this.#hash = hash;
+    this.#sizeOf = sizeOf;
   }
 
   /** To be called before each write. `value` is undefined for a deletion. */
@@ -41,7 +44,7 @@ export class Journal {
     const name = this.#hash(counted);
     // A node of a hashed index may have the key of a row of the ordered tree.
     const place = map === this.#entries ? name : `${name}+`;
-    const bytesAfter = sizeOf(counted, value);
+    const bytesAfter = this.#sizeOf(counted, value);
     const known = this.#changes.get(place);
     if (known !== undefined) {
       known.bytesAfter = bytesAfter;
@@ -54,7 +57,7 @@ export class Journal {
       name,
       key: new Uint8Array(key),
       before,
-      bytesBefore: sizeOf(counted, view),
+      bytesBefore: this.#sizeOf(counted, view),
       bytesAfter,
     });
   }
@@ -86,6 +89,12 @@ export function byEntry(changes: readonly EntryChange[]): EntryChange[] {
   return [...entries.values()];
 }
 
-function sizeOf(key: Uint8Array, value: Uint8Array | undefined): number {
-  return value === undefined ? 0 : ENTRY_BYTES + key.length + value.length;
+/** What an entry counts in a share or a reserve; 0 if it is absent. */
+export type EntrySize = (key: Uint8Array, value: Uint8Array | undefined) => number;
+
+/** An entry's rows in indexes can be far larger than the entry, so they count with it. */
+export function entrySizeFor({ lastingOwners }: Rules, traits: ServiceTraits): EntrySize {
+  const indexBytesOf = lastingOwners ? traits.indexBytesOf : undefined;
+  return (key, value) =>
+    value === undefined ? 0 : ENTRY_BYTES + key.length + value.length + (indexBytesOf?.(key, value) ?? 0);
 }

@@ -14,8 +14,8 @@ import { isGone } from "../attachments/attachment-records.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import type { ChargePlan } from "./charges.ts";
 import { AMPLE, type DiskReports } from "./disk-reports.ts";
-import { byEntry, type EntryChange, Journal } from "./journal.ts";
-import { Owners } from "./owners.ts";
+import { byEntry, type EntryChange, type EntrySize, entrySizeFor, Journal } from "./journal.ts";
+import { LastWriters, Owners } from "./owners.ts";
 import { Parties } from "./parties.ts";
 import {
   DISKS_FULL,
@@ -75,6 +75,7 @@ export class StateQuota implements DirectPart {
   readonly sizes: StateSizes;
   readonly #limits: QuotaLimits;
   readonly #options: StateQuotaOptions;
+  readonly #sizeOf: EntrySize;
   /** This part's entries; null before {@link open}. */
   #records: Entries | null = null;
   /** Null if no identity has a share or owns an entry. */
@@ -106,6 +107,7 @@ export class StateQuota implements DirectPart {
     this.disks = this.sizes.disks;
     this.account = this.sizes.account;
     const { parameters, clientPolicy, hash, attachments } = options;
+    this.#sizeOf = entrySizeFor(rulesOf(parameters), options.traits);
     this.#parties = rulesOf(parameters).reserves ? new Parties(clientPolicy, hash) : null;
     attachments.listeners.add((id) => {
       const record = this.#hasCharges ? attachments.get(id) : undefined;
@@ -181,7 +183,7 @@ export class StateQuota implements DirectPart {
     const plainLimit = has & HAS.plainLimit ? input.u48() : null;
     this.sizes.plainLimitBytes = this.sizes.isPaged ? plainLimit : null;
     this.disks.read(input);
-    const owners = new Owners(records);
+    const owners = new (rulesOf(this.#options.parameters).lastingOwners ? Owners : LastWriters)(records);
     const hasShares = !this.#options.shares.isEmpty;
     this.#owners = !this.sizes.isPaged && (hasShares || !owners.isEmpty) ? owners : null;
     this.#reserve = this.#parties && new Reserve(records, this.#parties);
@@ -235,7 +237,7 @@ export class StateQuota implements DirectPart {
     this.#wasNearLimit = !isFar && this.#limits.isNearLimit;
     this.#isNearReserve = !isFar && this.#mayReachReserve();
     if (!(this.#wasNearLimit || this.#isNearReserve || this.#owners !== null)) return;
-    this.#journal = new Journal(this.sizes.serviceEntries, this.#options.hash);
+    this.#journal = new Journal(this.sizes.serviceEntries, this.#options.hash, this.#sizeOf);
     if (this.sizes.serviceEntries.onWrite === null) this.#watchWrites(true);
   }
 
@@ -312,7 +314,7 @@ export class StateQuota implements DirectPart {
         : null);
     if (reason === null) {
       this.#charge();
-      for (const change of changes) this.#owners?.record(change, share === undefined ? undefined : owner);
+      this.#owners?.record(changes, share === undefined ? undefined : owner);
       return null;
     }
     journal.undo();
@@ -347,12 +349,16 @@ export class StateQuota implements DirectPart {
   /** Conversions and background steps write without a journal, and are never refused. */
   #onWrite(key: Uint8Array, value: Uint8Array | undefined, map: Entries | StateTree["ordered"]): void {
     this.#journal?.note(key, value, map);
-    if (value !== undefined) return;
-    const owners = this.#journal === null ? this.#owners : null;
-    const charges = this.#hasCharges && !this.#isNearReserve ? this.#reserve?.charges : undefined;
+    const owners =
+      this.#journal === null && this.#owners !== null && this.#options.traits.isData(key)
+        ? this.#owners
+        : null;
+    const releases = value === undefined && this.#hasCharges && !this.#isNearReserve;
+    const charges = releases ? this.#reserve?.charges : undefined;
     if (owners === null && charges === undefined) return;
-    const name = this.#options.hash(map === this.sizes.tree.ordered ? hashedKeyOf(key) : key);
-    owners?.release(name);
+    const counted = map === this.sizes.tree.ordered ? hashedKeyOf(key) : key;
+    const name = this.#options.hash(counted);
+    owners?.fit(name, this.#sizeOf(counted, value));
     charges?.release(name);
   }
 

@@ -122,15 +122,22 @@ export function findIndexKey({ bytes, start, end }: ByteRange, id: number): Byte
   return undefined;
 }
 
-/** The index keys of a header as texts. */
-export function indexKeysIn({ bytes, start, end }: ByteRange): StoredEntry["indexKeys"] {
-  const keys = new Map<number, string>();
+/** The index keys of a header, each with the id of its index. */
+export function storedKeysIn({ bytes, start, end }: ByteRange): [id: number, key: ByteRange][] {
+  const keys: [number, ByteRange][] = [];
   for (let at = start; at < end;) {
     const id = readVarint(bytes, at, end);
     const key = readSized(bytes, at + varintBytes(id), end);
-    keys.set(id, textOfKey(bytes, key.start, key.end));
+    keys.push([id, key]);
     at = key.end;
   }
+  return keys;
+}
+
+/** The index keys of a header as texts. */
+export function indexKeysIn(header: ByteRange): StoredEntry["indexKeys"] {
+  const keys = new Map<number, string>();
+  for (const [id, { bytes, start, end }] of storedKeysIn(header)) keys.set(id, textOfKey(bytes, start, end));
   return keys;
 }
 
