@@ -221,5 +221,6 @@ export const gatewayFolders = [
   "attachments",
   "openapi",
   "sign-in",
+  "delivery",
   "etcd",
 ];

@@ -5,6 +5,7 @@ export type { ReceiptOutcome } from "@destiny/client/evidence/receipt-contents";
 export type { SigningKey } from "@destiny/client/keys/signing-key";
 export type { Disclosure, VerifiedDisclosure } from "@destiny/client/sealed/disclosure";
 export { type AttachmentOptions, attachment } from "@destiny/core/service/calling/attachment";
+export type { Answered, Channel, Sending } from "@destiny/core/service/calling/channel-types";
 export { command, internal, query } from "@destiny/core/service/calling/checked-function";
 export type {
   CallingUser,

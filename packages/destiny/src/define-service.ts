@@ -7,6 +7,7 @@ import type {
   QueriesOver,
   WithoutAssumedArguments,
 } from "@destiny/core/service/calling/call-types";
+import type { ChannelKinds, NamingChannels } from "@destiny/core/service/calling/channel-types";
 import { partsOf } from "@destiny/core/service/calling/checked-function";
 import type { AnyEvents, EventKinds, EventsOf } from "@destiny/core/service/calling/event-kinds";
 import type {
@@ -95,6 +96,7 @@ export function defineService<
   Names extends PropertyKey = never,
   const Role extends string = string,
   Access extends AccessKeys = never,
+  const Channels extends ChannelKinds = never,
 >(
   definition: CollectionsDefinition<
     Kinds,
@@ -106,10 +108,12 @@ export function defineService<
     Before,
     Schedulable<Names>,
     Role,
-    Access
+    Access,
+    Channels
   > &
     Naming<Names> &
     Checking<Commands, Queries> &
+    NamingChannels<Channels> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
@@ -123,6 +127,7 @@ export function defineService<
   Names extends PropertyKey = never,
   const Role extends string = string,
   Access extends AccessKeys = never,
+  const Channels extends ChannelKinds = never,
 >(
   definition: ServiceDefinition<
     State,
@@ -134,10 +139,12 @@ export function defineService<
     Before,
     Schedulable<Names>,
     Role,
-    Access
+    Access,
+    Channels
   > &
     Naming<Names> &
     Checking<Commands, Queries> &
+    NamingChannels<Channels> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">, State>;
 /** Either form. TypeScript reports only the error of the last overload, which must therefore know both. */
@@ -153,6 +160,7 @@ export function defineService<
   Names extends PropertyKey = never,
   const Role extends string = string,
   Access extends AccessKeys = never,
+  const Channels extends ChannelKinds = never,
 >(
   definition: (
     | CollectionsDefinition<
@@ -165,7 +173,8 @@ export function defineService<
         Before,
         Schedulable<Names>,
         Role,
-        Access
+        Access,
+        Channels
       >
     | ServiceDefinition<
         State,
@@ -177,11 +186,13 @@ export function defineService<
         Before,
         Schedulable<Names>,
         Role,
-        Access
+        Access,
+        Channels
       >
   ) &
     Naming<Names> &
     Checking<Commands, Queries> &
+    NamingChannels<Channels> &
     NamingAccess<Access>,
 ): Service<Commands, Queries, EventsOf<Events, "output">>;
 export function defineService(definition: AnyDefinition): Service<CommandsOver<object>, QueriesOver<object>> {

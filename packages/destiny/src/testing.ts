@@ -21,13 +21,14 @@ import type { ClusterOptions, TestCluster } from "./testing/cluster-types.ts";
 import { loadVersion } from "./testing/load-version.ts";
 import { testAttachments } from "./testing/test-attachments.ts";
 import { testId, testNames } from "./testing/test-keys.ts";
+import type { TestMessage } from "./testing/test-messages.ts";
 import { type Ran, TestReplica } from "./testing/test-replica.ts";
 import { testSealing } from "./testing/test-sealing.ts";
 import { type ReadonlyState, readonlyState } from "./testing/test-state.ts";
 import { testUser, testUserId, type UserOptions } from "./testing/test-users.ts";
 import type { Transport } from "./transport.ts";
 
-export { type ClusterOptions, loadVersion, type TestCluster, testId, testUserId, type UserOptions };
+export { type ClusterOptions, loadVersion, type TestCluster, type TestMessage, testId, testUserId, type UserOptions };
 
 /**
  * Starts a cluster of real processes on free ports of this machine, in a temporary folder, and connects a
@@ -135,6 +136,13 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   readonly now: number;
   /** All events so far, the oldest first. */
   readonly events: TestEvent<Events>[];
+  /** The messages that commands have sent and that are not delivered, by organisation and channel, the oldest first. */
+  readonly messages: TestMessage[];
+  /**
+   * Does what a gateway does when the receiver has taken the message with this id and returned `answer`. Then advances
+   * the clock by 1 ms, so that the channel's answer command runs, and returns as `advance`.
+   */
+  deliver(id: string, answer?: unknown): ScheduledRun[];
 }
 
 const TEST_OPTIONS: OptionNames<TestOptions> = { with: true, now: true, names: true, realm: true };
@@ -186,6 +194,13 @@ function testedOn<Commands, Queries, Events, State>(
     },
     get now() {
       return replica.now;
+    },
+    get messages() {
+      return replica.messages.waiting;
+    },
+    deliver(id, answer) {
+      replica.messages.acknowledge(id, answer);
+      return testedOn(replica, service).advance(1);
     },
     get events() {
       return replica.events.map(({ type, data, readers }) => ({

@@ -1,6 +1,7 @@
 // What a gateway, a follower and a mirror each need on a server.
 
 import { readFileSync } from "node:fs";
+import { readDeliverySettings } from "@destiny/gateway/delivery/settings";
 import { readTokenFile } from "@destiny/gateway/http/token-file";
 import { readSignInSettings } from "@destiny/gateway/sign-in/settings";
 import { readIssuerFile } from "@destiny/node/configuration/issuer-file";
@@ -22,6 +23,7 @@ export interface PartOptions {
   readonly key?: string | undefined;
   readonly tokenFile?: string | undefined;
   readonly sealingKey?: string | undefined;
+  readonly deliver?: string | undefined;
   readonly to?: string | undefined;
   readonly passwordFile?: string | undefined;
 }
@@ -71,7 +73,9 @@ export function readPart(options: PartOptions): Part {
 function readWithoutSealing(options: PartOptions): Part {
   if (options.part === "follower") return FOLLOWER;
   if (options.part === "mirror") return mirrorOf(options);
-  const { signIn, key, tokenFile } = options;
+  const { signIn, key, tokenFile, deliver } = options;
+  if (signIn !== undefined && deliver !== undefined)
+    throw new UsageError("users get no messages: install a further gateway with --key, --token-file and --deliver");
   if (signIn !== undefined && (key ?? tokenFile) === undefined) return signInGateway(signIn);
   if (signIn !== undefined || key === undefined || tokenFile === undefined)
     throw new UsageError(
@@ -79,9 +83,13 @@ function readWithoutSealing(options: PartOptions): Part {
     );
   readClientId(key);
   readTokenFile(tokenFile);
+  const files = { "client.key": readFileSync(key), token: readFileSync(tokenFile) };
+  if (deliver === undefined) return { ...gatewayNamed("api", 7107), files };
+  readDeliverySettings(deliver);
   return {
     ...gatewayNamed("api", 7107),
-    files: { "client.key": readFileSync(key), token: readFileSync(tokenFile) },
+    files: { ...files, "deliver.json": readFileSync(deliver) },
+    settings: { DESTINY_GATEWAY_DELIVER: "deliver.json" },
   };
 }
 

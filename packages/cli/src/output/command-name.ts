@@ -39,7 +39,7 @@ export const COMMAND_GROUPS = {
   ],
   "Manage the users of an organisation:": ["issuers", "users", "sealing-keys"],
   "Use its key-value store:": ["put", "get", "del", "txn", "watch", "lease", "lock", "import-etcd"],
-  "Use a service of your own:": ["call", "events", "upload", "download", "import", "mirror"],
+  "Use a service of your own:": ["call", "events", "messages", "upload", "download", "import", "mirror"],
   "Use it from any language:": ["gateway"],
   "Look at it:": ["status", "data", "inspect", "verify", "follow", "audit", "calls", "rows", "versions"],
   "Measure and test:": ["bench", "load", "check", "sim", "sim-links", "sim-slow", "sim-crowd", "view"],

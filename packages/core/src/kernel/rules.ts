@@ -37,6 +37,8 @@ const FIRST_LEVEL = {
   joinedResults: 10,
   /** New events are stored in segments. Level 9 stores them in groups of 32. */
   eventSegments: 10,
+  /** Commands send messages to the organisations' gateways. Level 9 has no such part of the state. */
+  outgoingMessages: 10,
   /** A version comes into force only if it passes `flawOfNewVersion`. This follows the level of the version. */
   checkedVersions: 10,
   /**

@@ -19,6 +19,7 @@ import {
   cancelThrough,
   type Invocation,
   type ServiceEvent,
+  sendThrough,
   withAttachments,
 } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -54,6 +55,7 @@ import { describeService, isSameService } from "@destiny/runtime/program/program
 import { refusingLateErrors } from "@destiny/runtime/realm/late-rejections";
 import { RealmService } from "@destiny/runtime/realm/realm-service";
 import { DroppedReferences } from "./dropped-references.ts";
+import { TestMessages } from "./test-messages.ts";
 import { TestQuota } from "./test-quota.ts";
 import { TestedVersion } from "./tested-version.ts";
 
@@ -94,6 +96,7 @@ export interface Ran extends Ended {
 export class TestReplica {
   readonly events: ServiceEvent[] = [];
   readonly clientNames: ClientNames;
+  readonly messages: TestMessages;
   readonly #runner: OperationRunner;
   readonly #founding: Json | undefined;
   readonly #realm: boolean | undefined;
@@ -146,13 +149,17 @@ export class TestReplica {
     };
     this.#dropped.watch(service.state);
     this.#attachments.open(entriesInMemory());
+    const keyNames = new Map(Object.entries(names).map(([id, name]) => [digestOf(encodeUtf8(id)), name]));
+    this.messages = new TestMessages(entriesInMemory(), (operation, gateway, organisation) => {
+      keyNames.set(this.callerOf(gateway, undefined), organisation);
+      return this.execute(operation, gateway).outcome;
+    });
     this.#runner = new OperationRunner({
+      messages: this.messages.table,
       attachments: this.#attachments,
       service: { state: service.state, apply: guarded("apply"), query: guarded("query") },
       parameters: this.#parameters,
-      clientPolicy: {
-        names: new Map(Object.entries(names).map(([id, name]) => [digestOf(encodeUtf8(id)), name])),
-      },
+      clientPolicy: { names: keyNames },
       quota: new TestQuota(() => this.#service.state, entriesInMemory()),
       explainsFailures: true,
       onCall: ({ error }) => {
@@ -414,6 +421,7 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     emit: (event) => inner.emit(event),
     schedule: (at, command) => inner.schedule(at, command),
     cancel: (number, isOwnOnly) => cancelThrough(inner, number, isOwnOnly),
+    send: (message) => sendThrough(inner, message),
     takeAttachment: (reference) => withAttachments(inner).takeAttachment(reference),
     eraseAttachment: (id) => withAttachments(inner).eraseAttachment(id),
     check() {

@@ -5,6 +5,7 @@ import { readJson } from "@destiny/system/files/read-json";
 import { readText } from "@destiny/system/files/read-text";
 import { isPrivateUrl } from "@destiny/system/network/private-url";
 import { z } from "zod";
+import { checkSettings } from "../http/check-settings.ts";
 import { knownUsersPath } from "./known-users.ts";
 import { proxyFor } from "./provider-fetch.ts";
 
@@ -94,15 +95,9 @@ const FILE = z.strictObject({
 /** Reads the settings and the client secret. Paths are relative to the file. Throws `ConfigurationError`. */
 export function readSignInSettings(path: string): SignInSettings {
   const json = readJson(path, "--sign-in takes the file with the identity provider's settings");
-  const { data, error } = FILE.safeParse(json, { error: describeIssue });
-  const mistakes =
-    data === undefined
-      ? error.issues.map(
-          (each) => `${each.path.length > 0 ? `"${each.path.join(".")}"` : "the file"} ${each.message}`,
-        )
-      : contradictionsIn(data);
-  if (data === undefined || mistakes.length > 0)
-    throw new ConfigurationError(`${path}: ${mistakes.join("; ")}`);
+  const data = checkSettings(FILE, json, path);
+  const mistakes = contradictionsIn(data);
+  if (mistakes.length > 0) throw new ConfigurationError(`${path}: ${mistakes.join("; ")}`);
 
   const { issuerFile, clientSecretFile, usersFile = knownUsersPath(issuerFile), ...rest } = data;
   const secretPath = resolve(dirname(path), clientSecretFile);
@@ -121,13 +116,6 @@ export function readSignInSettings(path: string): SignInSettings {
     promptAgain: usual.promptAgain,
     checkLoginTime: data.checkLoginTime && usual !== GOOGLE,
   };
-}
-
-function describeIssue(issue: z.core.$ZodRawIssue): string | undefined {
-  if (issue.code === "unrecognized_keys") return `has the unknown setting "${issue.keys.join('", "')}"`;
-  if (issue.code !== "invalid_type") return undefined;
-  const kinds: Record<string, string> = { string: "a text", array: "a list", boolean: "true or false" };
-  return issue.input === undefined ? "is missing" : `must be ${kinds[issue.expected] ?? "an object"}`;
 }
 
 function contradictionsIn({ pages, audience, roles, allowWithoutRole }: z.infer<typeof FILE>): string[] {

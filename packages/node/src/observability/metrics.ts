@@ -95,7 +95,9 @@ export function createMetrics(options: MetricsOptions): Metrics {
 }
 
 /** The metrics of `destiny gateway`. */
-export type GatewayMetrics = Pick<Metrics, "httpAnswered" | "text">;
+export type GatewayMetrics = Pick<Metrics, "httpAnswered" | "text"> & {
+  readonly messagePosted: (channel: string, outcome: string) => void;
+};
 
 /** Makes the metrics of `destiny gateway`: those of its HTTP responses and streams, certificates and process. */
 export function createGatewayMetrics(
@@ -116,7 +118,17 @@ export function createGatewayMetrics(
   );
   registerReads(registry, GATEWAY_READS, PROCESS_READS);
   addProcessMetrics(registry);
-  return { ...httpRecorder(registry), text: () => registry.metrics() };
+  const posts = new Counter({
+    name: "destiny_gateway_deliveries_total",
+    help: "Requests with outgoing messages, by their outcome: delivered, refused or unavailable",
+    labelNames: ["channel", "outcome"],
+    registers: [registry],
+  });
+  return {
+    ...httpRecorder(registry),
+    messagePosted: (channel, outcome) => posts.labels(channel, outcome).inc(),
+    text: () => registry.metrics(),
+  };
 }
 
 function registerReads(registry: Registry, metric: { name: string; help: string }, counts: ReadCounts): void {

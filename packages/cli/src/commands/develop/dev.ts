@@ -1,8 +1,10 @@
 import { resolve } from "node:path";
 import { Command } from "commander";
+import { deliverForAll } from "../../dev/dev-deliveries.ts";
 import { DevFolder, type UserFiles } from "../../dev/dev-folder.ts";
 import { FIRST_USER } from "../../dev/made-up-users.ts";
 import { startVite } from "../../dev/vite-process.ts";
+import { deliverOption, readDeliverFile } from "../../gateway/deliver-flag.ts";
 import { withOption } from "../../options/founding-options.ts";
 import { acceptChangedResultsOption, portOption, programOption } from "../../options/options.ts";
 import { shellWord } from "../../output/command-name.ts";
@@ -25,6 +27,7 @@ interface DevOptions {
   readonly dir: string;
   readonly with?: string;
   readonly port?: number;
+  readonly deliver?: string;
   readonly acceptChangedResults?: true;
 }
 
@@ -40,14 +43,17 @@ export function devCommand(): Command {
     .option("--dir <folder>", "the folder for the keys and the cluster", ".destiny")
     .addOption(withOption())
     .addOption(portOption("--port <port>", "the page's port (default: Vite's choice)"))
+    .addOption(deliverOption())
     .addOption(acceptChangedResultsOption())
     .addHelpText("after", EXAMPLES)
     .action(dev);
 }
 
-async function dev({ names, dir, port, ...given }: DevOptions): Promise<void> {
+async function dev({ names, dir, port, deliver, ...given }: DevOptions): Promise<void> {
   const signal = interruption();
   const folder = new DevFolder(dir, names);
+  const receivers = await readDeliverFile(deliver);
+  await using deliveries = new AsyncDisposableStack();
   const vite = await startVite(port, signal);
   try {
     const directory = resolve(folder.cluster);
@@ -61,6 +67,7 @@ async function dev({ names, dir, port, ...given }: DevOptions): Promise<void> {
     folder.allowPagesOf(vite.url);
     const announce = async (clusterPage: PageServer): Promise<void> => {
       await folder.admitNewKeys(signal);
+      if (receivers !== undefined) await deliverForAll(folder, receivers, deliveries);
       const offer = folder.describe(vite.url);
       vite.offer(offer);
       const [user] = await folder.writeUsers(offer);

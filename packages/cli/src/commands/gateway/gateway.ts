@@ -22,6 +22,7 @@ import { keepClientFile } from "../../cluster/keep-client-file.ts";
 import { type AccessFlags, checkEncryption, tokenFileOf } from "../../gateway/access-flags.ts";
 import { type CallerFlags, callerOptions, readCaller } from "../../gateway/caller-flags.ts";
 import { curlWith } from "../../gateway/curl-line.ts";
+import { deliverOption, readDeliverFile } from "../../gateway/deliver-flag.ts";
 import { type EtcdFlags, etcdOptions, etcdSettingsOf } from "../../gateway/etcd-flags.ts";
 import { parseListenAddress } from "../../gateway/listen-address.ts";
 import { tlsFilesOf, tlsOptions } from "../../gateway/tls-flags.ts";
@@ -38,6 +39,7 @@ Examples:
   destiny gateway --connect client.json --key org.key --listen 0.0.0.0:7080 --cert-file tls.crt --key-file tls.key
   destiny gateway --connect client.json --key org.key --etcd 127.0.0.1:2379
   destiny gateway --connect client.json --key org.key --cert-file tls.crt --key-file tls.key --trusted-ca-file ca.crt
+  destiny gateway --connect client.json --key org.key --deliver deliver.json
   destiny gateway --connect client.json --sign-in sign-in.json
 
 Whoever has the token acts with the gateway's key; with --sign-in, each user acts under their own identity.
@@ -48,6 +50,7 @@ const DEFAULT_LISTEN: HostPort = { host: "127.0.0.1", port: 7_080 };
 
 interface GatewayOptions extends ClientOptions, CallerFlags, EtcdFlags, AccessFlags {
   readonly program?: string;
+  readonly deliver?: string;
   readonly requestsMax: number;
   readonly origin?: readonly string[];
   readonly trustedProxy?: readonly string[];
@@ -104,6 +107,7 @@ function workOptions(): Option[] {
       "--program <file>",
       "module of the service, for a cluster with plain replies; other clusters describe their service",
     ),
+    deliverOption().env("DESTINY_GATEWAY_DELIVER").conflicts(["signIn", "certificate"]),
     ...idempotencyOptions(),
     new Option("--deadline <seconds>", "how long a request waits for the cluster")
       .argParser(decimal(0.1, 300))
@@ -199,6 +203,7 @@ async function settingsOf(
     relaysWithoutToken: options.tokenFile === undefined,
     token: tokenFile === undefined ? undefined : BearerToken.read(tokenFile),
     program: program === undefined ? undefined : await loadProgram(program),
+    deliver: await readDeliverFile(options.deliver),
     signIn,
     idempotency,
     sealingKeys: sealingKey ? await FileKeyring.open(sealingKey, warn) : undefined,

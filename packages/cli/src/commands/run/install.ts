@@ -16,6 +16,7 @@ Examples:
   sudo destiny install --config replica-0 --program shop-1.json --auditor-key auditor.key
   sudo destiny install --program shop-2.json     installs new code, and restarts the replica
   sudo destiny install gateway --sign-in keys/sign-in.json -- --host-name a.example.org --trusted-proxy 127.0.0.1
+  sudo destiny install gateway --key org.key --token-file token --deliver deliver.json
   sudo destiny install mirror --to postgres://mirror@db/reports --password-file password
   sudo destiny install follower --connect client.json --auditor-key auditor.key     on a machine without a replica
 
@@ -36,7 +37,7 @@ type PartName = (typeof PARTS)[number];
 /** The options of each part, besides --root and --json. */
 const OPTIONS: Readonly<Record<PartName, readonly string[]>> = {
   replica: ["config", "genesis", "cards", "program", "auditorKey", "follower"],
-  gateway: ["connect", "metrics", "signIn", "key", "tokenFile", "sealingKey"],
+  gateway: ["connect", "metrics", "signIn", "key", "tokenFile", "sealingKey", "deliver"],
   follower: ["connect", "metrics", "auditorKey"],
   mirror: ["connect", "metrics", "auditorKey", "to", "passwordFile", "sealingKey"],
 };
@@ -50,6 +51,7 @@ const COMMANDS = {
 interface InstallOptions
   extends Pick<PartPlan, "connect" | "metrics" | "signIn" | "key" | "tokenFile" | "to" | "passwordFile"> {
   readonly sealingKey?: string;
+  readonly deliver?: string;
   readonly config?: string;
   readonly genesis?: string;
   readonly cards?: readonly string[];
@@ -94,6 +96,7 @@ export function installCommand(): Command {
       "--sealing-key <file>",
       "gateway or mirror: opens sealed values (default with --sign-in: sealing.key beside issuerFile)",
     )
+    .option("--deliver <file>", "gateway: with --key, the receivers of outgoing messages (default: as installed)")
     .option("--to <file or URL>", "mirror: the database (default: as installed, or mirror.db)")
     .option("--password-file <file>", "mirror: a file with PostgreSQL's password")
     .option(

@@ -12,7 +12,7 @@ import { traitsOf } from "../../traits/traits-of.ts";
 import type { Change } from "../../wire/members/change.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import { AttachmentTable } from "../state/attachments/attachment-table.ts";
-import { ownerOf } from "../state/clients/client-policy.ts";
+import { namesOf, ownerOf } from "../state/clients/client-policy.ts";
 import { ClientTable } from "../state/clients/client-table.ts";
 import { ChangeSource, type ChangeSourceParts } from "../state/events/change-source.ts";
 import { EventLog } from "../state/events/event-log.ts";
@@ -21,6 +21,8 @@ import { restrictHistory } from "../state/events/restricted-reads.ts";
 import { KeyTable } from "../state/idempotency/key-table.ts";
 import { type Conversion, EpochState, type EpochStateOptions } from "../state/members/epoch-state.ts";
 import { type Identities, Membership } from "../state/members/membership.ts";
+import { MessageTable } from "../state/messages/message-table.ts";
+import { Parties } from "../state/quota/parties.ts";
 import { StateQuota } from "../state/quota/state-quota.ts";
 import { KeptReplies } from "../state/retention/kept-replies.ts";
 import { Shares } from "../state/retention/shares.ts";
@@ -113,6 +115,8 @@ export interface ExecutionState extends StateParts {
   readonly users: UserTable;
   readonly userRunner: UserRunner;
   readonly attachments: AttachmentTable;
+  /** Undefined before feature level 10. */
+  readonly messages: MessageTable | undefined;
   readonly executor: Executor;
   /** The sources of certified reads that answer from this state, and the driver's. */
   readonly sources: readonly ReadSource[];
@@ -165,6 +169,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const { users, userRunner } = userPartsOf(options, clients, time);
   const sources = readSourcesOf(options, { events, unfinished, users, traits }, () => quota);
   const attachments = attachmentTableOf(options, epoch, time);
+  const messages = messageTableOf(options, events);
   const schedule = time.commands;
   const quota: StateQuota = new StateQuota({
     faults,
@@ -176,6 +181,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     clientPolicy: options.clientPolicy,
     clients,
     attachments,
+    messages,
     keys,
     events,
     shares,
@@ -213,6 +219,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     time,
     events,
     attachments,
+    messages,
     schedule,
     keyed: new KeyedRunner(keys, time, { hash, traits, clientPolicy, rules: rulesOf(options.parameters) }),
     get partitioned() {
@@ -229,8 +236,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     epoch,
     service: service.state,
     attachments,
+    messages,
     // Each part that keeps its entries directly in the state tree must be listed here.
-    direct: [users, events, time, keys, turns, attachments],
+    direct: [users, events, time, keys, turns, attachments, ...(messages ? [messages] : [])],
     quota,
     rules: rulesOf(options.parameters),
     traits,
@@ -302,6 +310,19 @@ function attachmentTableOf(
     ownerOf: (caller) => ownerOf(clientPolicy, caller, hash),
     required: () => epoch.pending?.change.required,
     onDue: () => time.onChange(),
+  });
+}
+
+function messageTableOf(
+  { parameters, clientPolicy, hash }: ExecutionStateOptions,
+  events: EventLog,
+): MessageTable | undefined {
+  if (!rulesOf(parameters).outgoingMessages) return undefined;
+  const names = namesOf(clientPolicy);
+  return new MessageTable({
+    knows: (name) => names.has(name),
+    partyOf: new Parties(clientPolicy, hash).of,
+    restoreMark: () => events.restoreMark,
   });
 }
 

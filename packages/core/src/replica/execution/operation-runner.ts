@@ -13,6 +13,7 @@ import { type CallUsage, WORK, type WorkMeter } from "../../service/values/work.
 import { DamagedStateError } from "../../state-tree/hot-nodes.ts";
 import { traitsOf } from "../../traits/traits-of.ts";
 import { encodeCursorResult } from "../../wire/clients/cursor-result.ts";
+import { isAboutMessages } from "../../wire/clients/outgoing-messages.ts";
 import { encodeOutcome, isEncodingOf, type Outcome, OutcomeCode } from "../../wire/clients/reply.ts";
 import type { ResultBudget } from "../../wire/clients/result-budget.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -268,6 +269,7 @@ export class OperationRunner {
     const invocation = this.#invocation;
     const isCommand = operation[0] === OperationKind.Command;
     if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
+    if (isAboutMessages(operation) && this.#options.messages) return invocation.runOnMessages(operation);
     if (this.#mayBeLate(occasion)) return null;
     const body = operation.subarray(1);
     const { units } = this.work;

@@ -68,7 +68,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
   readonly keyAgreement?: KeyAgreement | undefined;
   readonly state: Pick<
     ExecutionState,
-    "executor" | "epoch" | "events" | "time" | "quota" | "users" | "turns" | "attachments"
+    "executor" | "epoch" | "events" | "time" | "quota" | "users" | "turns" | "attachments" | "messages"
   >;
   readonly orderer: Pick<Orderer, "executed">;
   readonly checkpointer: Pick<Checkpointer, "transfer">;
@@ -100,6 +100,7 @@ export class StateQueries {
       quota: state.quota,
       users: state.users,
       attachments: state.attachments,
+      messages: state.messages,
     });
     this.results = new SharedResults({ ...options, runner: this.#runner });
     this.unanimous = this.#createUnanimous();

@@ -1,3 +1,4 @@
+import { present } from "../../kernel/invariant.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
 import { readersOf } from "../interface/event-readers.ts";
@@ -15,6 +16,8 @@ import type { StandardSchema } from "../values/standard-schema.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import { agreedRandom } from "./agreed-random.ts";
 import { eraseReference } from "./attachment.ts";
+import type { Channel } from "./channel-types.ts";
+import { Sendings } from "./channels.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
 import { risingIdOf } from "./rising-id.ts";
@@ -35,6 +38,7 @@ export interface Declarations {
   readonly events: ReadonlyMap<string, StandardSchema | undefined>;
   /** The queries that decide about uploads and downloads, if the service declares attachments. */
   readonly attachments?: ReadonlyMap<string, FunctionParts> | undefined;
+  readonly channels?: ReadonlyMap<string, Channel> | undefined;
   /** The version with which events and scheduled commands are tagged. */
   readonly taggedVersion?: string | undefined;
   /** The oldest earlier version whose readers can take an event as it is. */
@@ -70,6 +74,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   readonly #declaredRoles: readonly string[] | undefined;
   readonly #call: Uint8Array;
   #cancellations: Cancellations | undefined;
+  #sendings: Sendings | undefined;
   #hasEnded = false;
   #caller: string | undefined;
   #id: string | undefined;
@@ -95,6 +100,11 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
   /** Ends the context: every later use of a member throws. */
   end(): void {
     this.#hasEnded = true;
+  }
+
+  /** Throws if the command, which has returned, has sent only to organisations whose backlogs are full. */
+  checkSent(): void {
+    this.#sendings?.checkRoom();
   }
 
   get caller(): string {
@@ -161,6 +171,16 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
       this.#declarationsFor("cancel");
       this.#cancellations ??= new Cancellations(this.#call);
       return this.#cancellations.cancel(id, invocation);
+    };
+  }
+
+  /** Only the commands of a service with channels see this member. */
+  get send(): (channel: unknown, message: unknown) => string {
+    return (channel, message) => {
+      const invocation = this.#invocationFor("send");
+      const { channels, taggedVersion } = this.#declarationsFor("send");
+      this.#sendings ??= new Sendings(present(channels, "channels"), present(taggedVersion, "a version"));
+      return this.#sendings.send(channel, message, invocation);
     };
   }
 

@@ -1,4 +1,5 @@
 import type { Refusal } from "../values/refusal.ts";
+import type { SendingIn } from "./channel-types.ts";
 import type {
   CallingUser,
   Erasure,
@@ -11,12 +12,13 @@ import type { AnyEvents } from "./event-kinds.ts";
 
 /**
  * The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown.
- * `Erases` says whether the definition has `attachments`.
+ * `Erases` includes `true` if the definition has `attachments`, and `SendsOn` if it has `channels`.
  */
 export type DefinedContext<Events, Names, Erases = false, Role = string> = TypedScheduling &
   CallingUser<Role> &
   RisingId &
   Pick<Erasure, true extends Erases ? keyof Erasure : never> &
+  SendingIn<Erases> &
   NamedCommandContext<Events, Names>;
 
 /** The context that a definition gives its queries. */

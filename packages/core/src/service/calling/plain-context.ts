@@ -25,9 +25,10 @@ freezeClass(Unlisted);
  * A context as a plain object with a getter for each member, so that a spread copies the members. Defining
  * getters is slow, and few calls list their context. So a proxy defines them only for those calls.
  */
-export function plainContext(context: CallContext, isCommand: boolean): object {
+export function plainContext(context: CallContext, isCommand: boolean, sends = false): object {
   const ofCommand = "erase" in context ? WITH_ERASE : OF_COMMAND;
-  return new Proxy(new Unlisted(), new LazyMembers(context, isCommand ? ofCommand : OF_QUERY));
+  const listed = isCommand ? ofCommand : OF_QUERY;
+  return new Proxy(new Unlisted(), new LazyMembers(context, sends ? [...listed, "send"] : listed));
 }
 
 class LazyMembers implements ProxyHandler<object> {
@@ -80,7 +81,7 @@ class LazyMembers implements ProxyHandler<object> {
   }
 
   #isMember(key: PropertyKey): boolean {
-    return MEMBERS.has(key) && key in this.#context;
+    return key === "send" ? this.#listed.includes(key) : MEMBERS.has(key) && key in this.#context;
   }
 
   #define(target: object): object {

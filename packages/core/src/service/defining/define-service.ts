@@ -8,6 +8,8 @@ import type {
   NoFunctions,
   QueriesOver,
 } from "../calling/call-types.ts";
+import type { ChannelKinds, NamingChannels } from "../calling/channel-types.ts";
+import { channelsOf } from "../calling/channels.ts";
 import { type AnyFunction, type FunctionParts, partsOf } from "../calling/checked-function.ts";
 import type { AnyEvents, EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import { checkRoles } from "../calling/roles.ts";
@@ -66,6 +68,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   fromPrevious: true,
   unversioned: true,
   attachments: true,
+  channels: true,
   convertEach: true,
   repairEach: true,
   allow: true,
@@ -106,6 +109,7 @@ export function defineService<
   Old = unknown,
   Before = unknown,
   Access extends AccessKeys = never,
+  const Channels extends ChannelKinds = never,
 >(
   definition: CollectionsDefinition<
     Kinds,
@@ -117,8 +121,10 @@ export function defineService<
     Before,
     string,
     string,
-    Access
+    Access,
+    Channels
   > &
+    NamingChannels<Channels> &
     NamingAccess<Access>,
 ): DefinedService<Commands, Queries, EventsOf<Events, "output">, Collections<Kinds>>;
 export function defineService<
@@ -179,6 +185,7 @@ function serviceOf(
     contract,
     roles: declaredRoles(definition, [...commands, ...queries]),
     attachments: attachmentQueries(definition, commands),
+    channels: channelsOf(definition, commands),
     refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition, form),
     initial: definition.initial,
@@ -192,6 +199,7 @@ function serviceOf(
     ...id,
     contract,
     roles: parts.roles,
+    hasChannels: parts.channels !== undefined,
     allow,
     rules,
     callLimits: callLimitsOf(definition.limits, allow),

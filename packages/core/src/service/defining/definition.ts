@@ -1,4 +1,5 @@
 import type { CommandsOver, DefinedQueryContext, QueriesOver, Synchronous } from "../calling/call-types.ts";
+import type { ChannelKinds, SendsOn } from "../calling/channel-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type {
   CollectionKinds,
@@ -26,7 +27,7 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access>
+interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access, Channels>
   extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
@@ -58,6 +59,8 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
   readonly roles?: readonly Role[];
   /** Lets clients upload attachments, and says who may download them. */
   readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;
+  /** The ways by which commands send messages to the organisations' own systems, with `context.send`. */
+  readonly channels?: NoInfer<ChannelKinds<Names>>;
   /**
    * The reasons for which the service refuses calls, each made by `refusal`. `/openapi.json` describes them.
    */
@@ -72,7 +75,7 @@ interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Befo
       NoInfer<State>,
       EventsOf<NoInfer<Events>, "input">,
       Names,
-      ErasesWith<Access>,
+      ErasesWith<Access> | SendsOn<NoInfer<Channels>>,
       NoInfer<Role>
     > &
     Synchronous<Commands>;
@@ -100,7 +103,8 @@ export interface ServiceDefinition<
   Names = string,
   Role = string,
   Access = never,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access> {
+  Channels = never,
+> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access, Channels> {
   /**
    * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
    * `command(…)` and `query(…)`.
@@ -150,6 +154,7 @@ export interface CollectionsDefinition<
   Names = string,
   Role = string,
   Access = never,
+  Channels = never,
 > extends CommonDefinition<
     Collections<Kinds>,
     Commands,
@@ -160,7 +165,8 @@ export interface CollectionsDefinition<
     Before,
     Names,
     Role,
-    Access
+    Access,
+    Channels
   > {
   readonly collections: Kinds;
   /** Fills the collections of a new cluster. */

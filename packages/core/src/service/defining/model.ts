@@ -8,6 +8,7 @@ import type {
   Synchronous,
   WithoutAssumedArguments,
 } from "../calling/call-types.ts";
+import type { ChannelKinds, NamingChannels, SendsOn } from "../calling/channel-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
 import type { RulesName } from "../interface/rules-name.ts";
@@ -90,13 +91,14 @@ interface AccessMember<State, Role> {
   readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;
 }
 
-type ModelOf<Stored, State, Events, Role, Access> = Model<
+type ModelOf<Stored, State, Events, Role, Access, Channels> = Model<
   Stored &
+    ([Channels] extends [never] ? unknown : { readonly channels: Channels }) &
     CommonMembers<Events, Role> &
     Pick<Required<AccessMember<State, Role>>, [Access] extends [never] ? never : "attachments">,
   State,
   EventsOf<Events, "input">,
-  ErasesWith<Access>,
+  ErasesWith<Access> | SendsOn<Channels>,
   Role
 >;
 
@@ -107,6 +109,7 @@ const MODEL_NAMES = {
   collections: true,
   initial: true,
   attachments: true,
+  channels: true,
 } as const;
 const PART_NAMES = { commands: true, queries: true } as const;
 
@@ -119,22 +122,26 @@ export function defineModel<
   Events extends EventKinds = EventKinds,
   const Role extends string = string,
   Access extends AccessKeys = never,
+  const Channels extends ChannelKinds = never,
 >(
   members: { readonly collections: Kinds } & CommonMembers<Events, Role> &
     AccessMember<Collections<Kinds>, Role> &
+    NamingChannels<Channels> &
     NamingAccess<Access>,
-): ModelOf<{ readonly collections: Kinds }, Collections<Kinds>, Events, Role, Access>;
+): ModelOf<{ readonly collections: Kinds }, Collections<Kinds>, Events, Role, Access, Channels>;
 export function defineModel<
   State extends object,
   Founding = unknown,
   Events extends EventKinds = EventKinds,
   const Role extends string = string,
   Access extends AccessKeys = never,
+  const Channels extends ChannelKinds = never,
 >(
   members: { readonly initial: (founding: Founding) => State } & CommonMembers<Events, Role> &
     AccessMember<State, Role> &
+    NamingChannels<Channels> &
     NamingAccess<Access>,
-): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Role, Access>;
+): ModelOf<{ readonly initial: (founding: Founding) => State }, State, Events, Role, Access, Channels>;
 export function defineModel(members: object): object {
   countSize(SIZE_STEPS.definition);
   checkOptionNames(members, MODEL_NAMES, (message) => new TypeError(`defineModel: ${message}`));

@@ -151,13 +151,15 @@ export class TypedService<State> implements Service {
     const { route, args, target, isTagged } = call;
     const { run, resultSchema } = target;
     const isCommand = declarations !== null;
+    const sends = declarations?.channels !== undefined;
     const Context = declarations?.attachments === undefined ? CallContext : ErasingContext;
     const context = new Context(invocation, declarations, this.#parts.roles, call.bytes);
     try {
       setCallRunning(true);
       const given = convertForward(route, args);
       const checked = this.#checkArgument(given, call, { invocation, context, isCommand });
-      const returned = checkResult(run(state, checked, plainContext(context, isCommand)));
+      const returned = checkResult(run(state, checked, plainContext(context, isCommand, sends)));
+      context.checkSent();
       refuseUnchecked(route.name, this.#heldState);
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;
       const version = isTagged ? route.version : undefined;

@@ -27,6 +27,26 @@ export interface ServiceEvent {
   readonly readers?: readonly (string | RoleReader)[] | undefined;
 }
 
+/** A message that a command sends to an organisation. */
+export interface OutgoingMessage {
+  readonly channel: string;
+  readonly to: string;
+  /** Takes the place of the call in the message's id. */
+  readonly key: string | undefined;
+  /** Canonical JSON. */
+  readonly body: Uint8Array;
+  /** The sending version of the service, and its command for the answer. */
+  readonly version: string;
+  readonly answerCommand: string | undefined;
+}
+
+/** What `Invocation.send` returns. */
+export interface SendingResult {
+  readonly id: string;
+  /** Not null if the backlog is above its limit. A client's command then fails, unless it also sends to one with room. */
+  readonly refusal: string | null;
+}
+
 /** Selects the events whose key equals `key`, or begins with `key`. The empty prefix selects all events. */
 export interface EventFilter {
   readonly key: Uint8Array;
@@ -128,6 +148,8 @@ export interface Invocation {
    * With `isOwnOnly`, another caller's command stays, and the result is null. Throws in a query.
    */
   cancel?(number: number, isOwnOnly?: boolean): boolean | null;
+  /** Sends a message, if the command returns. Reads the time. Throws in a query, and if a limit is exceeded. */
+  send?(message: OutgoingMessage): SendingResult;
   /**
    * Keeps an available upload of the caller until it is erased, if the command returns. Returns null, or why the
    * reference is refused. Throws in a query.
@@ -164,6 +186,12 @@ export interface Invocation {
 export function cancelThrough(invocation: Invocation, number: number, isOwnOnly = false): boolean | null {
   if (invocation.cancel !== undefined) return invocation.cancel(number, isOwnOnly);
   throw new Error("cancel: a service that wraps another must pass on the method cancel of its invocation");
+}
+
+/** Calls `send`. Throws as {@link cancelThrough}. */
+export function sendThrough(invocation: Invocation, message: OutgoingMessage): SendingResult {
+  if (invocation.send !== undefined) return invocation.send(message);
+  throw new Error("send: a service that wraps another must pass on the method send of its invocation");
 }
 
 /** Whether a version of this level has the rule `guardedCalls`. */

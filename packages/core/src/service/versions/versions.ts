@@ -57,6 +57,8 @@ export interface ServiceVersion extends ServiceId {
   readonly contract?: Contract | undefined;
   /** The roles that the version declares. */
   readonly roles?: readonly string[] | undefined;
+  /** Whether the version declares `channels`. */
+  readonly hasChannels?: boolean | undefined;
   /** What the version declares as sealed. */
   sealedShapes?(): SealedShape[];
 }

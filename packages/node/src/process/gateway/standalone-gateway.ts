@@ -13,6 +13,8 @@ import { pageOpeners, sealingOf } from "@destiny/gateway/backend/gateway-sealing
 import { receiptIssuer } from "@destiny/gateway/backend/receipts";
 import { verifiedBackend } from "@destiny/gateway/backend/verified-backend";
 import { dataRoute } from "@destiny/gateway/data-routes";
+import type { Delivery } from "@destiny/gateway/delivery/delivery";
+import type { DeliverySettings } from "@destiny/gateway/delivery/settings";
 import type { EtcdServer, EtcdServerOptions } from "@destiny/gateway/etcd/etcd-server";
 import { SiblingGateways } from "@destiny/gateway/etcd/sibling-gateways";
 import { refusalLog } from "@destiny/gateway/http/refusal-log";
@@ -47,6 +49,8 @@ export interface StandaloneOptions
   readonly signIn?: GatewaySignIn | undefined;
   /** Opens the values that are sealed for the gateway's organisation. */
   readonly sealingKeys?: FileKeyring | undefined;
+  /** Where the messages to the gateway's organisation go. */
+  readonly deliver?: DeliverySettings | undefined;
   /** Where to serve etcd's API. */
   readonly etcd?: HostPort | undefined;
   /** Where to serve only probes and metrics. */
@@ -80,6 +84,7 @@ export class StandaloneGateway {
   #users: UserRoutes | undefined;
   #http: HttpGateway | undefined;
   #etcd: EtcdServer | undefined;
+  #delivery: Delivery | undefined;
   #siblings: SiblingGateways | undefined;
   readonly #metricsListeners: HttpGateway[] = [];
 
@@ -129,6 +134,7 @@ export class StandaloneGateway {
       await gateway.#start(options);
       await gateway.#startEtcd(options);
       await gateway.#startMetrics(options);
+      await gateway.#startDelivery(options);
       gateway.#listens = true;
       return gateway;
     } catch (error) {
@@ -158,6 +164,7 @@ export class StandaloneGateway {
     this.#unfollowToken?.();
     this.#unfollowTls?.();
     this.#siblings?.close();
+    this.#delivery?.close();
     await Promise.all([this.#http, this.#etcd, ...this.#metricsListeners].map((server) => server?.close()));
     this.#watch.close();
     await Promise.all([this.#client.close(), this.#users?.close()]);
@@ -259,6 +266,17 @@ export class StandaloneGateway {
     const unexpected = (err: unknown): void => logger.error({ err }, "unexpected");
     for (const listen of metricsAt)
       this.#metricsListeners.push(await openMetricsListener({ ...sources, listen, unexpected }));
+  }
+
+  async #startDelivery({ deliver: settings, logger }: StandaloneOptions): Promise<void> {
+    if (settings === undefined) return;
+    const { Delivery } = await import("@destiny/gateway/delivery/delivery");
+    this.#delivery = new Delivery({
+      settings,
+      backend: this.context.backend,
+      warn: (message) => logger.warn(message),
+      onPosted: this.#metrics.messagePosted,
+    });
   }
 
   #createBackend({

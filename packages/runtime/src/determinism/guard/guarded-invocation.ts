@@ -3,8 +3,11 @@ import { agreedRandom } from "@destiny/core/service/calling/agreed-random";
 import {
   cancelThrough,
   type Invocation,
+  type OutgoingMessage,
+  type SendingResult,
   type ServiceEvent,
   type StateSize,
+  sendThrough,
   withAttachments,
 } from "@destiny/core/service/interface/invocation";
 import type { Attachment } from "@destiny/core/wire/attachments";
@@ -125,6 +128,10 @@ class GuardedInvocation implements Invocation {
 
   cancel(number: number, isOwnOnly?: boolean): boolean | null {
     return inScope("replica", () => cancelThrough(this.#inner, number, isOwnOnly));
+  }
+
+  send(message: OutgoingMessage): SendingResult {
+    return inScope("replica", () => sendThrough(this.#inner, message));
   }
 
   takeAttachment(reference: Attachment): string | null {

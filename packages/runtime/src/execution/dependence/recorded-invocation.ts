@@ -1,9 +1,9 @@
-import type { Invocation } from "@destiny/core/service/interface/invocation";
+import type { Invocation, SendingResult } from "@destiny/core/service/interface/invocation";
 import { toHex } from "@destiny/core/wire/hex";
 
 /** The id and the seed of a query outside the order, which has none. */
 const NO_DIGEST = "\0".repeat(32);
-const ANSWERED = new Set<PropertyKey>(["schedule", "cancel", "takeAttachment", "eraseAttachment"]);
+const ANSWERED = new Set<PropertyKey>(["schedule", "cancel", "send", "takeAttachment", "eraseAttachment"]);
 
 /** What a run has asked its replica to do, as texts. */
 export class Requests {
@@ -66,6 +66,7 @@ export class RecordedInvocation {
         const isCancelled = answer(...given);
         return isCancelled === null ? null : isCancelled === true;
       },
+      send: (message) => (answer(message) ?? { id: "", refusal: null }) as SendingResult,
       takeAttachment: (reference) => (answer(reference) ?? null) as string | null,
       eraseAttachment: (id) => answer(id) === true,
       check: () => undefined,

@@ -1,4 +1,4 @@
-/** Limits on what one command may ask of the replica. Beyond a limit, `emit` or `schedule` throws. */
+/** Limits on what one command may ask of the replica. Beyond a limit, `emit`, `schedule` or `send` throws. */
 export const INVOCATION_LIMITS = {
   /** The maximum number of events that one command emits. */
   eventsMax: 4096,
@@ -10,4 +10,8 @@ export const INVOCATION_LIMITS = {
   schedulesMax: 256,
   /** The maximum size of one scheduled command: 64 KiB. */
   scheduledBytesMax: 65_536,
+  /** The maximum number of messages that one command sends. */
+  messagesMax: 256,
+  /** The maximum total size of one command's messages: 1 MiB. */
+  messagesBytesMax: 1_048_576,
 } as const;

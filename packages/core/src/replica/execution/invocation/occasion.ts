@@ -5,6 +5,7 @@ import type { ServiceEvent } from "../../../service/interface/invocation.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentTable } from "../../state/attachments/attachment-table.ts";
+import type { MessageTable } from "../../state/messages/message-table.ts";
 import type { CommandQuota } from "../../state/quota/state-quota.ts";
 import type { ScheduleSink } from "./schedule-changes.ts";
 
@@ -60,6 +61,8 @@ export interface InvocationOptions {
   /** If absent, nothing limits the state. */
   readonly quota?: CommandQuota | undefined;
   readonly attachments?: AttachmentTable | undefined;
+  /** Absent before feature level 10. */
+  readonly messages?: MessageTable | undefined;
   readonly parameters?: Pick<Parameters, "featureLevel" | "versionLevel" | "uncountedCollections">;
 }
 

@@ -5,6 +5,8 @@ import { checkReaders, textsOfReader } from "../../../service/interface/event-re
 import { lastingDataOf } from "../../../service/interface/final-event.ts";
 import {
   type Invocation,
+  type OutgoingMessage,
+  type SendingResult,
   type ServiceEvent,
   type StateSize,
   TimeNeeded,
@@ -17,6 +19,8 @@ import { encodeUtf8, isWellFormed } from "../../../wire/utf8.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { AttachmentChanges } from "./attachment-changes.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
+import { MessageChanges } from "./message-changes.ts";
+import { runMessageOperation } from "./message-operations.ts";
 import { type InvocationOptions, NO_TIME, type Occasion } from "./occasion.ts";
 import { ScheduleChanges } from "./schedule-changes.ts";
 import { Surroundings } from "./surroundings.ts";
@@ -50,6 +54,7 @@ export class RunningInvocation implements Invocation {
   #eventBytes = 0;
   #scheduleChanges: ScheduleChanges | null = null;
   #attachmentChanges: AttachmentChanges | null = null;
+  #messageChanges: MessageChanges | null = null;
 
   constructor(options: InvocationOptions, eventsBytesMax: number = INVOCATION_LIMITS.eventsBytesMax) {
     this.#eventsBytesMax = eventsBytesMax;
@@ -102,7 +107,7 @@ export class RunningInvocation implements Invocation {
     const quota = this.#quotaOfCommand;
     if (quota?.limitsPages !== true) return undefined;
     return (bytes, isWhole) =>
-      quota.reserve(bytes, isWhole === true, this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0);
+      quota.reserve(bytes, isWhole === true, this.#eventBytes, this.#pendingBytes);
   }
 
   get requestStep(): Invocation["requestStep"] {
@@ -163,11 +168,13 @@ export class RunningInvocation implements Invocation {
     let refusal: Outcome | null = null;
     if (quota?.isActive === true)
       refusal = hasReturned
-        ? quota.commit(this.#eventBytes, this.#scheduleChanges?.addedBytes ?? 0)
+        ? quota.commit(this.#eventBytes, this.#pendingBytes)
         : quota.abort();
     this.#isInCommand = false;
     if (hasReturned && refusal === null) this.#attachmentChanges?.commit();
     this.#attachmentChanges = null;
+    if (hasReturned && refusal === null) this.#messageChanges?.commit();
+    this.#messageChanges = null;
     if (this.#events.length === 0 && this.#scheduleChanges === null) return refusal;
     const events = this.#events;
     const scheduleChanges = this.#scheduleChanges;
@@ -262,6 +269,24 @@ export class RunningInvocation implements Invocation {
     return this.#changesOfSchedule().cancel(number, isOwnOnly);
   }
 
+  send(message: OutgoingMessage): SendingResult {
+    const { messages } = this.#around.replica;
+    if (!this.#isInCommand) throw new Error("only a command can send messages, and a query cannot");
+    if (messages === undefined) throw new Error("messages need feature level 10: run destiny upgrade");
+    this.work.units += WORK.write + WORK.event + message.body.length / WORK.storedBytesPerUnit;
+    this.#messageChanges ??= new MessageChanges(messages, this.#around.settings.hash, {
+      caller: this.caller,
+      id: this.id(),
+      time: this.now(),
+    });
+    return this.#messageChanges.add(message);
+  }
+
+  /** Runs a gateway's command or query on its organisation's messages, in place of the service. */
+  runOnMessages(operation: Uint8Array): Outcome {
+    return runMessageOperation(operation, this.#around, this.work);
+  }
+
   takeAttachment(reference: Attachment): string | null {
     return this.#changesOfAttachments().take(reference, this.caller);
   }
@@ -279,6 +304,11 @@ export class RunningInvocation implements Invocation {
     this.work.units += WORK.attachment;
     this.#attachmentChanges ??= new AttachmentChanges(present(attachments, "a table of attachments"));
     return this.#attachmentChanges;
+  }
+
+  /** What the command's scheduled commands and messages add to the state. */
+  get #pendingBytes(): number {
+    return (this.#scheduleChanges?.addedBytes ?? 0) + (this.#messageChanges?.addedBytes ?? 0);
   }
 
   get #quotaOfCommand(): InvocationOptions["quota"] {

@@ -64,6 +64,11 @@ export function isExportRequest(policy: ClientPolicy, { client, soleOperation }:
   return soleOperation[0] === Control.Checkpoint || soleOperation[0] === OperationKind.Barrier;
 }
 
+/** The names that a caller can have, and those that removed keys have kept. */
+export function namesOf({ names, issuers }: ClientPolicy): Set<string> {
+  return new Set([...(names?.values() ?? []), ...(issuers?.keys.keys() ?? [])]);
+}
+
 /** The id of the organisation of a user or key. A key without an owner is its own. */
 export function ownerOf({ owners }: Pick<ClientPolicy, "owners">, caller: Digest, hash: Hash): Digest {
   const name = owners?.get(caller);

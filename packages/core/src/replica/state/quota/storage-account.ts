@@ -38,6 +38,7 @@ export interface AccountedParts {
   readonly events: EventLog;
   readonly keys: KeyTable;
   readonly schedule: { readonly pending: ScheduledBytes | null };
+  readonly messages?: { readonly storedBytes: number } | undefined;
 }
 
 interface ServicePart {
@@ -158,7 +159,7 @@ export class StorageAccount {
   }
 
   #measure(): Usage {
-    const { clients, events, keys, schedule } = this.#parts;
+    const { clients, events, keys, schedule, messages } = this.#parts;
     const changes = this.#service.history();
     const stored = changes?.storedBytes ?? 0;
     const history = changes?.countedBytes ?? 0;
@@ -169,7 +170,7 @@ export class StorageAccount {
       events: events.storedBytes,
       replies: clients.replyBytes,
       idempotency: keys.bytes + keys.spareBytes,
-      other: clients.size * CLIENT_RECORD_BYTES + (schedule.pending?.storedBytes ?? 0),
+      other: clients.size * CLIENT_RECORD_BYTES + (schedule.pending?.storedBytes ?? 0) + (messages?.storedBytes ?? 0),
     };
   }
 }

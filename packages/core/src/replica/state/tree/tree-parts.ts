@@ -23,6 +23,8 @@ export const Part = {
   Events: 6,
   /** The reports on the disks, and the owners of the entries that count towards shares of the quota. */
   Quota: 9,
+  /** The outgoing messages that no gateway has acknowledged. */
+  Messages: 10,
   /** The outcomes of commands with idempotency keys. */
   Idempotency: 11,
   /** The recent work of identities, and the identities that wait for a turn. */
