@@ -92,6 +92,7 @@ export const replicaSubfolders = {
     "idempotency",
     "events",
     "attachments",
+    "messages",
     "quota",
   ],
   execution: ["invocation", "time"],

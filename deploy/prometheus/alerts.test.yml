@@ -573,6 +573,46 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyMessagesWaiting fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_oldest_message_timestamp_seconds{organisation="a",channel="erp"}', values: 60x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyMessagesWaiting",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyMessagesWaiting stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_oldest_message_timestamp_seconds{organisation="a",channel="erp"}', values: 0+50x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyMessagesWaiting",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyBacklogNearlyFull fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_message_backlog_fill_ratio{organisation="a"}', values: 0.9x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyBacklogNearlyFull",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyBacklogNearlyFull stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_message_backlog_fill_ratio{organisation="a"}', values: 0.7x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyBacklogNearlyFull",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyGatewayFailing fires
     interval: 1m
     input_series:

@@ -186,6 +186,18 @@ groups:
         annotations:
           summary: A call has used half of its limit of work or more
           description: Calls fail at the limit. destiny data functions shows the rows that the function reads.
+      - alert: DestinyMessagesWaiting
+        expr: time() - max by (job, organisation, channel) (destiny_oldest_message_timestamp_seconds) > 900
+        labels: { severity: warning }
+        annotations:
+          summary: A message to {{ $labels.organisation }} on the channel {{ $labels.channel }} has waited for 15 minutes
+          description: The log of that organisation's gateway says why. After a restore, it must run destiny messages confirm.
+      - alert: DestinyBacklogNearlyFull
+        expr: max by (job, organisation) (destiny_message_backlog_fill_ratio) > 0.8
+        labels: { severity: critical }
+        annotations:
+          summary: Commands that send to {{ $labels.organisation }} will soon fail
+          description: That organisation's gateway must deliver its messages. See docs/background-work.md.
       # The targets that destiny install writes have the label destiny_part.
       - alert: DestinyGatewayFailing
         expr: up{destiny_part="gateway"} == 0 or destiny_gateway_ready == 0

@@ -219,6 +219,24 @@ describe.runIf(spawnSync("systemd-sysusers", ["--version"]).status === 0)("with 
     await expect(installPart(plan)).rejects.toThrow("that the new file lacks");
   });
 
+  test("a gateway with a key gets its receivers in a secret file, and keeps them at a repetition", async () => {
+    const { root, project } = await newPlan();
+    const [key, tokenFile, deliver] = ["org.key", "token", "deliver.json"].map((name) => join(project, name));
+    const erp = { url: "http://127.0.0.1:9/", secret: `whsec_${Buffer.alloc(32).toString("base64")}` };
+    createClientKey(join(project, "org.key"));
+    writeBelow(project, "token", `${"t".repeat(32)}\n`, 0o600);
+    writeBelow(project, "deliver.json", JSON.stringify({ erp: { ...erp, secret: "short" } }), 0o600);
+    const connect = join(project, "cluster/client.json");
+    const plan = { root, project, key, tokenFile, connect, part: "gateway" } as const;
+    await expect(installPart({ ...plan, deliver })).rejects.toThrow('"erp.secret"');
+    writeBelow(project, "deliver.json", JSON.stringify({ erp }), 0o600);
+    await installPart({ ...plan, deliver });
+    const { folder, settings } = await installPart(plan);
+    expect(readFileSync(join(root, settings), "utf8")).toContain('DESTINY_GATEWAY_DELIVER="deliver.json"');
+    expect(JSON.parse(readFileSync(join(root, folder, "deliver.json"), "utf8"))).toEqual({ erp });
+    expect(statSync(join(root, folder, "deliver.json")).mode & 0o777).toBe(0o600);
+  });
+
   test("a repetition replaces the code while the replica is stopped, and keeps its folder", async () => {
     const plan = await newPlan();
     const { root, project } = plan;
