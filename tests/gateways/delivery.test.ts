@@ -4,8 +4,10 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { deliverForAll } from "@destiny/cli/dev/dev-deliveries";
 import { toHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
+import { readDeliverySettings } from "@destiny/gateway/delivery/settings";
 import { writeClientKey } from "@destiny/node/configuration/key-files";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { type Connection, connect } from "destiny";
@@ -119,6 +121,15 @@ test("an idle gateway adds no slots, and notices the next message", async () => 
   }, 30_000);
   await booking(db).book({ to: ["alpina"], amount: 3 });
   await expect.poll(booked).toContain("alpina 3 v3");
+});
+
+test("destiny dev delivers with the keys of its organisations", async () => {
+  await killGateways();
+  await using stack = new AsyncDisposableStack();
+  const folder = { cluster: cluster.local.directory, names: ["alpina"], keyOf: (name: string) => pathOf(`${name}.key`) };
+  await deliverForAll(folder, readDeliverySettings(pathOf("deliver.json")), stack);
+  await booking(db).book({ to: ["alpina"], amount: 4 });
+  await expect.poll(booked).toContain("alpina 4 v4");
 });
 
 test("a restored cluster delivers under the old key, and only after the confirmation", async () => {

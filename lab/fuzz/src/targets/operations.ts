@@ -6,6 +6,7 @@ import {
 import { decodeNote, encodeNote, isNote } from "@destiny/core/replica/state/idempotency/note";
 import { decodeOperation, encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import * as attachments from "@destiny/core/wire/attachments";
+import * as messages from "@destiny/core/wire/clients/outgoing-messages";
 import { Request } from "@destiny/core/wire/clients/request";
 import * as users from "@destiny/core/wire/clients/user-operations";
 import { Admission, admissionOf, encodeAdmission } from "@destiny/core/wire/members/admission";
@@ -57,6 +58,16 @@ export const PARSERS: Parsers = {
   "key's holder": lenient(users.decodeKeyHolder, users.encodeKeyHolder, [
     "ada",
     { organisation: "acme", user: "ada", roles: ["buyer"] },
+  ]),
+  "operation on messages": lenient(messages.decodeMessageOperation, messages.encodeMessageOperation, [
+    { type: "page", channel: "erp", after: 7, countMax: 64 },
+    { type: "acknowledge", channel: "erp", number: 7, answer: bytes(4) },
+  ]),
+  "summary of messages": canonical(messages.decodeMessageSummary, messages.encodeMessageSummary, [
+    { organisation: "acme", isHeld: true, channels: [{ channel: "erp", count: 2, last: 7 }] },
+  ]),
+  "page of messages": canonical(messages.decodeMessagePage, messages.encodeMessagePage, [
+    [{ number: 7, id: DIGEST, sentAt: 9, version: "1", answerCommand: "booked", body: bytes(4) }],
   ]),
   announcement: lenient(attachments.decodeAnnouncement, attachments.encodeAnnouncement, [
     { id: DIGEST, size: 100, type: "image/png" },
