@@ -45,10 +45,17 @@ const receiver = createServer(async (request, response) => {
 const pathOf = (name: string): string => join(cluster.local.directory, name);
 const as = (name: string, dir = cluster.local.directory) => ["--dir", dir, "--key", pathOf(`${name}.key`)];
 const booked = async (): Promise<string[]> => (await booking(db).all()).booked.toSorted();
-const killGateways = () => Promise.all(gateways.splice(0).map(({ command }) => command.child.kill("SIGKILL") && command.end()));
+const killGateways = () =>
+  Promise.all(gateways.splice(0).map(({ command }) => command.child.kill("SIGKILL") && command.end()));
 
 async function deliverFor(name: string, dir?: string): Promise<GatewayProcess> {
-  const gateway = await startGateway(...as(name, dir), "--deliver", pathOf("deliver.json"), "--coordinator", "0");
+  const gateway = await startGateway(
+    ...as(name, dir),
+    "--deliver",
+    pathOf("deliver.json"),
+    "--coordinator",
+    "0",
+  );
   gateways.push(gateway);
   return gateway;
 }
@@ -85,7 +92,10 @@ test("the settings are a file that only its owner reads", async () => {
   expect((await start("erp=http://127.0.0.1:1/")).stderr).toContain("and no address");
   chmodSync(pathOf("deliver.json"), 0o644);
   onTestFinished(() => chmodSync(pathOf("deliver.json"), 0o600));
-  expect(await start(pathOf("deliver.json"))).toMatchObject({ code: 2, stderr: expect.stringContaining("600") });
+  expect(await start(pathOf("deliver.json"))).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining("600"),
+  });
 });
 
 test("two gateways deliver past a refused message, a lying replica and lost answers, and each answer runs once", async () => {
@@ -114,11 +124,15 @@ test("an idle gateway adds no slots, and notices the next message", async () => 
   const gateway = await deliverFor("alpina");
   await booking(db).write({ to: "alpina", text: "hello" });
   await until("the gateway warns", () => gateway.command.stderr.includes("channel mail wait"));
-  await until("no slot follows for three seconds", async () => {
-    const { executed } = await cluster.status(1);
-    await pause(3_000);
-    return (await cluster.status(1)).executed === executed;
-  }, 30_000);
+  await until(
+    "no slot follows for three seconds",
+    async () => {
+      const { executed } = await cluster.status(1);
+      await pause(3_000);
+      return (await cluster.status(1)).executed === executed;
+    },
+    30_000,
+  );
   await booking(db).book({ to: ["alpina"], amount: 3 });
   await expect.poll(booked).toContain("alpina 3 v3");
 });
@@ -126,7 +140,11 @@ test("an idle gateway adds no slots, and notices the next message", async () => 
 test("destiny dev delivers with the keys of its organisations", async () => {
   await killGateways();
   await using stack = new AsyncDisposableStack();
-  const folder = { cluster: cluster.local.directory, names: ["alpina"], keyOf: (name: string) => pathOf(`${name}.key`) };
+  const folder = {
+    cluster: cluster.local.directory,
+    names: ["alpina"],
+    keyOf: (name: string) => pathOf(`${name}.key`),
+  };
   await deliverForAll(folder, readDeliverySettings(pathOf("deliver.json")), stack);
   await booking(db).book({ to: ["alpina"], amount: 4 });
   await expect.poll(booked).toContain("alpina 4 v4");

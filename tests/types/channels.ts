@@ -25,7 +25,11 @@ defineService({
 });
 
 // @ts-expect-error: no such command
-defineService({ ...plain, channels: { erp: { message: Booking, answer: "boked" } }, commands: { booked: internal(() => 0) } });
+defineService({
+  ...plain,
+  channels: { erp: { message: Booking, answer: "boked" } },
+  commands: { booked: internal(() => 0) },
+});
 // @ts-expect-error: the service has no channels
 defineService({ ...plain, commands: { write: (_state, _, context) => context.send } });
 
@@ -44,4 +48,7 @@ const paying = model.part({
     }),
   },
 });
-defineService({ name: "bank", ...model.join(paying, model.part({ commands: { booked: internal(() => 0) } })) });
+defineService({
+  name: "bank",
+  ...model.join(paying, model.part({ commands: { booked: internal(() => 0) } })),
+});

@@ -28,7 +28,15 @@ import { type ReadonlyState, readonlyState } from "./testing/test-state.ts";
 import { testUser, testUserId, type UserOptions } from "./testing/test-users.ts";
 import type { Transport } from "./transport.ts";
 
-export { type ClusterOptions, loadVersion, type TestCluster, type TestMessage, testId, testUserId, type UserOptions };
+export {
+  type ClusterOptions,
+  loadVersion,
+  type TestCluster,
+  type TestMessage,
+  testId,
+  testUserId,
+  type UserOptions,
+};
 
 /**
  * Starts a cluster of real processes on free ports of this machine, in a temporary folder, and connects a

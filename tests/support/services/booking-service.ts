@@ -14,12 +14,15 @@ export default defineService({
   initial: () => ({ sent: 0, booked: [] as string[] }),
   channels: { erp: { message: Booking, answer: "booked" }, mail: { message: z.string() } },
   commands: {
-    book: command(z.object({ to: z.array(z.string()), amount: z.number() }), (state, { to, amount }, context) => {
-      state.sent += 1;
-      const ids = to.map((each) => context.send("erp", { to: each, body: { amount } }));
-      if (amount < 0) throw new Error("a negative amount");
-      return ids;
-    }),
+    book: command(
+      z.object({ to: z.array(z.string()), amount: z.number() }),
+      (state, { to, amount }, context) => {
+        state.sent += 1;
+        const ids = to.map((each) => context.send("erp", { to: each, body: { amount } }));
+        if (amount < 0) throw new Error("a negative amount");
+        return ids;
+      },
+    ),
     write: command(z.object({ to: z.string(), text: z.string() }), (_state, { to, text }, { send }) =>
       send("mail", { to, body: text }),
     ),

@@ -22,7 +22,9 @@ import { expect, test } from "vitest";
 import { keyOf, request, Stage, timed } from "./stage.ts";
 
 const NOW = 1_800_000_000_000;
-const ANY = { "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) } } as const;
+const ANY = {
+  "~standard": { version: 1, vendor: "test", validate: (value: unknown) => ({ value }) },
+} as const;
 const names = new Map(["alpina", "beacon", "cargo"].map((name) => [keyOf(name), name]));
 const clientPolicy = { type: "list", clients: new Set([...names.keys(), keyOf("nameless")]), names } as const;
 
@@ -146,7 +148,9 @@ test("a query changes no message, and its result is neither shared between names
   const acknowledge = encodeMessageOperation({ type: "acknowledge", channel: "erp", number: 1 });
   const runner = new OperationRunner({ ...cluster.options, messages: cluster.state.messages });
   const read = (operation: Uint8Array) => runner.runBorrowed(operation, keyOf("alpina"));
-  expect(read(encodeOperation(OperationKind.Query, acknowledge))).toMatchObject({ code: OutcomeCode.Malformed });
+  expect(read(encodeOperation(OperationKind.Query, acknowledge))).toMatchObject({
+    code: OutcomeCode.Malformed,
+  });
   expect(read(bytesOf({ type: "summary" }).subarray(0, -1))).toMatchObject({ code: OutcomeCode.Malformed });
   expect(read(bytesOf({ type: "summary" }))?.ok).toBe(true);
   expect(runner).toMatchObject({ callerReads: 2 | 4, hasReadReplica: true });
@@ -168,9 +172,19 @@ test("of several acknowledgements only the first answer runs, also across a rest
 test("an answer can add no member to its call, and no attachment or sealed value that the message lacks", () => {
   const cluster = new Cluster();
   const file = { attachment: "a".repeat(64), size: 1, type: "text/plain" };
-  const sealed = { name: "n", entry: "e", writer: "beacon", readers: [{ organisation: "alpina" }], sealed: "x" };
+  const sealed = {
+    name: "n",
+    entry: "e",
+    writer: "beacon",
+    readers: [{ organisation: "alpina" }],
+    sealed: "x",
+  };
   cluster.send({ to: "alpina", body: { file } });
-  for (const answer of ['1,"to":"beacon"', JSON.stringify([{ ...file, size: 2 }]), JSON.stringify({ sealed })])
+  for (const answer of [
+    '1,"to":"beacon"',
+    JSON.stringify([{ ...file, size: 2 }]),
+    JSON.stringify({ sealed }),
+  ])
     expect(cluster.acknowledge("alpina", 1, answer)).toMatchObject({ code: OutcomeCode.InvalidArguments });
   expect(cluster.acknowledge("alpina", 1, JSON.stringify({ echo: file })).ok).toBe(true);
   expect(cluster.answers).toHaveLength(1);
@@ -207,7 +221,11 @@ test("equal messages of different calls, or of one call, share an id only if the
   const cluster = new Cluster();
   const plain = { to: "alpina", body: 1 };
   const keyed = { ...plain, key: "k" };
-  const others = [{ ...keyed, body: 2 }, { ...keyed, to: "beacon" }, { ...keyed, key: "l" }];
+  const others = [
+    { ...keyed, body: 2 },
+    { ...keyed, to: "beacon" },
+    { ...keyed, key: "l" },
+  ];
   const ids = [...cluster.send(keyed, plain, plain), ...cluster.send(plain), ...cluster.send(...others)];
   expect(new Set(ids).size).toBe(7);
   expect(cluster.send(plain, keyed)[1]).toBe(ids[0]);

@@ -16,7 +16,11 @@ export async function deliverForAll(
   const { Delivery } = await import("@destiny/gateway/delivery/delivery");
   const cluster = findCluster({ dir: folder.cluster });
   for (const name of folder.names) {
-    const client = await openClient({ cluster, seed: readClientKey(folder.keyOf(name)), awaitReplicas: false });
+    const client = await openClient({
+      cluster,
+      seed: readClientKey(folder.keyOf(name)),
+      awaitReplicas: false,
+    });
     stack.defer(() => client.close());
     const backend = { ...verifiedBackend(client, () => false), subscriptions: subscriptionsOf(client) };
     const delivery = new Delivery({ settings, backend, warn: (text) => note(`${name}: ${text}`) });

@@ -75,7 +75,9 @@ function readWithoutSealing(options: PartOptions): Part {
   if (options.part === "mirror") return mirrorOf(options);
   const { signIn, key, tokenFile, deliver } = options;
   if (signIn !== undefined && deliver !== undefined)
-    throw new UsageError("users get no messages: install a further gateway with --key, --token-file and --deliver");
+    throw new UsageError(
+      "users get no messages: install a further gateway with --key, --token-file and --deliver",
+    );
   if (signIn !== undefined && (key ?? tokenFile) === undefined) return signInGateway(signIn);
   if (signIn !== undefined || key === undefined || tokenFile === undefined)
     throw new UsageError(

@@ -40,7 +40,9 @@ test.each([
   [["erp", { to: "a", key: 7 }], "key must be a text"],
   [["erp", { to: "a", body: "x".repeat(65_535) }], "has 65537 bytes, and may have 65536"],
 ])("a mistake in send names its cause (%#)", async (call, cause) => {
-  const send = command(z.any(), (_state, [channel, message], context) => Object(context).send(channel, message));
+  const send = command(z.any(), (_state, [channel, message], context) =>
+    Object(context).send(channel, message),
+  );
   const service = defineService({ ...base, channels, commands: { send } });
   await expect(testService(service).client("ann").send(call)).rejects.toThrow(cause);
 });
@@ -53,7 +55,11 @@ test("only the commands of a service with channels have send", async () => {
     [true, true],
     [false, false],
   ]);
-  expect(await testService(defineService({ ...base, ...functions })).client("ann").has()).toEqual([false, false]);
+  expect(
+    await testService(defineService({ ...base, ...functions }))
+      .client("ann")
+      .has(),
+  ).toEqual([false, false]);
 });
 
 test.each([

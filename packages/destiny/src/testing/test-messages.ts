@@ -29,7 +29,11 @@ type Execute = (operation: Uint8Array, id: string, organisation: string) => Outc
 /** The messages of a tested service, and the gateways of all organisations. */
 export class TestMessages {
   /** A test need not list its organisations, so any name is a recipient. */
-  readonly table: MessageTable = new MessageTable({ knows: () => true, partyOf: accountOf, restoreMark: () => 0 });
+  readonly table: MessageTable = new MessageTable({
+    knows: () => true,
+    partyOf: accountOf,
+    restoreMark: () => 0,
+  });
   readonly #execute: Execute;
 
   constructor(entries: Entries, execute: Execute) {

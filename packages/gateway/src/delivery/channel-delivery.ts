@@ -80,24 +80,29 @@ export class ChannelDelivery {
     const now = this.#options.timing.runningMillis();
     if (now < this.#pausedUntil) return this.#wakeIn(this.#pausedUntil - now);
     if (now - this.#pageAt > PAGE_MILLIS_MAX) this.#page = [];
-    while (this.#running < (this.#isDown ? 1 : REQUESTS_MAX)) {
-      const hasNew = this.#begun < this.#last;
-      // A new message is the better probe, because a repeated one may itself be the cause.
-      const mayRepeat = this.#isDown ? !hasNew : this.#repeating < REQUESTS_MAX / 2;
-      const repeat = mayRepeat ? this.#repeats.first : undefined;
-      if (repeat !== undefined && repeat.dueAt <= now) {
-        this.#repeats.remove(repeat);
-        void this.#attempt(repeat.number, repeat.failures);
-        continue;
-      }
-      const message = this.#page.shift();
-      if (message === undefined) {
-        if (hasNew && !this.#isReading) void this.#readPage();
-        return repeat && this.#wakeIn(repeat.dueAt - now);
-      }
+    while (this.#running < (this.#isDown ? 1 : REQUESTS_MAX)) if (!this.#beginNext(now)) return;
+  }
+
+  /** Begins an attempt. If there is none to begin, arranges for the next and returns false. */
+  #beginNext(now: number): boolean {
+    const hasNew = this.#begun < this.#last;
+    // A new message is the better probe, because a repeated one may itself be the cause.
+    const mayRepeat = this.#isDown ? !hasNew : this.#repeating < REQUESTS_MAX / 2;
+    const repeat = mayRepeat ? this.#repeats.first : undefined;
+    if (repeat !== undefined && repeat.dueAt <= now) {
+      this.#repeats.remove(repeat);
+      void this.#attempt(repeat.number, repeat.failures);
+      return true;
+    }
+    const message = this.#page.shift();
+    if (message !== undefined) {
       this.#begun = message.number;
       void this.#attempt(message.number, 0, message);
+      return true;
     }
+    if (hasNew && !this.#isReading) void this.#readPage();
+    if (repeat !== undefined) this.#wakeIn(repeat.dueAt - now);
+    return false;
   }
 
   #wakeIn(millis: number): void {
@@ -139,7 +144,12 @@ export class ChannelDelivery {
     this.#repeating -= Number(isRepeat);
     if (cause !== null && !this.#isClosed) {
       const millis = pauseAfter(failures + 1, MESSAGE_PAUSE_MILLIS_MAX);
-      this.#repeats.add({ number, failures: failures + 1, dueAt: timing.runningMillis() + millis, index: -1 });
+      this.#repeats.add({
+        number,
+        failures: failures + 1,
+        dueAt: timing.runningMillis() + millis,
+        index: -1,
+      });
       // A long outage would otherwise fill the log.
       if (Number.isInteger(Math.log2(failures + 1)))
         warn(`attempt ${failures + 1} for message ${number} of the channel ${channel} has failed: ${cause}`);

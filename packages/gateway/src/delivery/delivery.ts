@@ -84,7 +84,9 @@ export class Delivery {
     for (const { channel, last } of channels) {
       const receiver = this.#options.settings.get(channel);
       if (receiver === undefined)
-        this.#warnOnce(`messages of the channel ${channel} wait, and the file of --deliver lacks that channel`);
+        this.#warnOnce(
+          `messages of the channel ${channel} wait, and the file of --deliver lacks that channel`,
+        );
       else (this.#channels.get(channel) ?? this.#open(organisation, channel, receiver)).deliverUpTo(last);
     }
   }

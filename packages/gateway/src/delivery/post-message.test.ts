@@ -19,7 +19,10 @@ const MESSAGE = {
 };
 
 /** Posts a message to a receiver that responds so. */
-async function postTo(respond: (response: ServerResponse) => void, { timeoutMillis = 60_000, ...changes }: { timeoutMillis?: number; answerCommand?: undefined } = {}) {
+async function postTo(
+  respond: (response: ServerResponse) => void,
+  { timeoutMillis = 60_000, ...changes }: { timeoutMillis?: number; answerCommand?: undefined } = {},
+) {
   const requests: { headers: IncomingHttpHeaders; body: string }[] = [];
   const server = createServer(async (request, response) => {
     requests.push({ headers: request.headers, body: await text(request).catch(() => "") });
@@ -37,7 +40,8 @@ test("a request verifies under each secret, and has the message's id as its idem
   const { requests, ...posted } = await postTo((response) => response.end('{"voucher":1}'));
   expect(posted).toEqual({ outcome: "delivered", answer: Buffer.from('{"voucher":1}') });
   const { body = "", headers = {} } = requests[0] ?? {};
-  const verify = (byte: number) => new Webhook(secretOf(byte)).verify(body, headers as Record<string, string>);
+  const verify = (byte: number) =>
+    new Webhook(secretOf(byte)).verify(body, headers as Record<string, string>);
   expect([verify(1), verify(2)]).toEqual([{ text: "ä" }, { text: "ä" }]);
   expect(() => verify(3)).toThrow("No matching signature");
   expect(headers).toMatchObject({

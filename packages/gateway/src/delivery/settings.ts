@@ -30,7 +30,8 @@ const RECEIVER = z
   })
   .refine(({ url, withoutTls }) => withoutTls || !isWebAddress(url) || isPrivateUrl(new URL(url)), {
     path: ["url"],
-    error: 'would let messages cross the network in clear: use https://, or set "withoutTls" if the network encrypts',
+    error:
+      'would let messages cross the network in clear: use https://, or set "withoutTls" if the network encrypts',
   });
 const FILE = z
   .record(z.string(), RECEIVER)

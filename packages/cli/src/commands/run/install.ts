@@ -96,7 +96,10 @@ export function installCommand(): Command {
       "--sealing-key <file>",
       "gateway or mirror: opens sealed values (default with --sign-in: sealing.key beside issuerFile)",
     )
-    .option("--deliver <file>", "gateway: with --key, the receivers of outgoing messages (default: as installed)")
+    .option(
+      "--deliver <file>",
+      "gateway: with --key, the receivers of outgoing messages (default: as installed)",
+    )
     .option("--to <file or URL>", "mirror: the database (default: as installed, or mirror.db)")
     .option("--password-file <file>", "mirror: a file with PostgreSQL's password")
     .option(

@@ -117,7 +117,13 @@ async function withMailbox(
   const seed = seedOf(options);
   if (seed === undefined) throw new UsageError("give --key a key with your organisation's name");
   const onEpoch = keepClientFile(descriptionPath(options));
-  const client = await openClient({ cluster, seed, onEpoch, words: adviceWordsOf(options), awaitReplicas: false });
+  const client = await openClient({
+    cluster,
+    seed,
+    onEpoch,
+    words: adviceWordsOf(options),
+    awaitReplicas: false,
+  });
   try {
     const backend = verifiedBackend(client, () => false);
     const mailbox = new Mailbox(backend, Math.ceil(options.deadline * 1_000));

@@ -243,7 +243,7 @@ export class OperationRunner {
    */
   #callForReceipt(operation: Uint8Array, occasion: Occasion): Outcome | null {
     const { time, user } = occasion;
-    if (operation[0] !== OperationKind.Command && operation[0] !== OperationKind.Query) return MALFORMED;
+    if (!isCall(operation)) return MALFORMED;
     if (time === null) return null;
     if (typeof time === "string") return { ok: false, code: OutcomeCode.ServiceFailed, text: time };
     const outcome = this.#call(operation, occasion);
@@ -268,8 +268,8 @@ export class OperationRunner {
     const { service, onCall } = this.#options;
     const invocation = this.#invocation;
     const isCommand = operation[0] === OperationKind.Command;
-    if (!isCommand && operation[0] !== OperationKind.Query) return MALFORMED;
-    if (isAboutMessages(operation) && this.#options.messages) return invocation.runOnMessages(operation);
+    if (!isCall(operation)) return MALFORMED;
+    if (this.#isAboutMessages(operation)) return invocation.runOnMessages(operation);
     if (this.#mayBeLate(occasion)) return null;
     const body = operation.subarray(1);
     const { units } = this.work;
@@ -296,6 +296,11 @@ export class OperationRunner {
       (result.length > this.#resultBytesMax ? TOO_LARGE : { ok: true, result });
     onCall?.({ operation, occasion, outcome, error: undefined, usage: this.work.usage });
     return outcome;
+  }
+
+  /** Before feature level 10, the service gets these operations too. */
+  #isAboutMessages(operation: Uint8Array): boolean {
+    return isAboutMessages(operation) && this.#options.messages !== undefined;
   }
 
   /** Whether a scheduled command may be due. A call gets its time only after all due commands have run. */
@@ -341,6 +346,10 @@ export class OperationRunner {
     const code = error instanceof InvalidArguments ? OutcomeCode.InvalidArguments : OutcomeCode.ServiceFailed;
     return { ok: false, code, text };
   }
+}
+
+function isCall(operation: Uint8Array): boolean {
+  return operation[0] === OperationKind.Command || operation[0] === OperationKind.Query;
 }
 
 /** Upper bound on the bytes of content that an outcome adds to a reply. */

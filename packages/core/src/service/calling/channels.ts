@@ -88,7 +88,8 @@ function checkMessage(message: unknown, subject: string): { to: string; key?: st
   const { to, key, body } = Object(message);
   if (!isText(to)) throw fail("the second argument must be { to, body }, with an organisation's name as to");
   checkOptionNames(message as object, { to: true, key: true, body: true }, fail);
-  if (key !== undefined && !isText(key)) throw fail(`key must be a text of 1 to ${TEXT_LENGTH_MAX} characters`);
+  if (key !== undefined && !isText(key))
+    throw fail(`key must be a text of 1 to ${TEXT_LENGTH_MAX} characters`);
   return { to, key, body };
 }
 

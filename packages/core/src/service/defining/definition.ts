@@ -27,8 +27,19 @@ export interface Holding<State, Types = unknown> extends ServiceVersion {
 }
 
 /** The members that {@link ServiceDefinition} and {@link CollectionsDefinition} share. */
-interface CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access, Channels>
-  extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
+interface CommonDefinition<
+  State,
+  Commands,
+  Queries,
+  Events,
+  Founding,
+  Old,
+  Before,
+  Names,
+  Role,
+  Access,
+  Channels,
+> extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
    * The version of the service, `1` if absent. Raise the version when the same commands would lead to
@@ -104,7 +115,19 @@ export interface ServiceDefinition<
   Role = string,
   Access = never,
   Channels = never,
-> extends CommonDefinition<State, Commands, Queries, Events, Founding, Old, Before, Names, Role, Access, Channels> {
+> extends CommonDefinition<
+    State,
+    Commands,
+    Queries,
+    Events,
+    Founding,
+    Old,
+    Before,
+    Names,
+    Role,
+    Access,
+    Channels
+  > {
   /**
    * The state of a new cluster. Annotate the parameter, or TypeScript cannot infer the state inside
    * `command(…)` and `query(…)`.

@@ -81,7 +81,8 @@ export function onlyReadsMessages({ type }: MessageOperation): boolean {
 /** The body of a command or query. */
 export function encodeMessageOperation(operation: MessageOperation): Uint8Array {
   const out = new Writer().raw(MARK).u8(TYPES.indexOf(operation.type));
-  if (operation.type === "page") writeText(out, operation.channel).u48(operation.after).u16(operation.countMax);
+  if (operation.type === "page")
+    writeText(out, operation.channel).u48(operation.after).u16(operation.countMax);
   if (operation.type === "acknowledge")
     writeText(out, operation.channel)
       .u48(operation.number)

@@ -48,7 +48,9 @@ export class MessageChanges {
     const load = { count: (before?.count ?? 0) + 1, bytes: (before?.bytes ?? 0) + bytes };
     const fill = this.#table.fillWith(sender, to, load);
     const refusal =
-      fill > 1 ? `the backlog of messages to ${JSON.stringify(to)} is full: its gateway must deliver them` : null;
+      fill > 1
+        ? `the backlog of messages to ${JSON.stringify(to)} is full: its gateway must deliver them`
+        : null;
     if (refusal !== null && fill > FILL_MAX) throw new Error(refusal);
 
     const id = this.#idOf(message);

@@ -106,8 +106,7 @@ export class RunningInvocation implements Invocation {
   get reserve(): Invocation["reserve"] {
     const quota = this.#quotaOfCommand;
     if (quota?.limitsPages !== true) return undefined;
-    return (bytes, isWhole) =>
-      quota.reserve(bytes, isWhole === true, this.#eventBytes, this.#pendingBytes);
+    return (bytes, isWhole) => quota.reserve(bytes, isWhole === true, this.#eventBytes, this.#pendingBytes);
   }
 
   get requestStep(): Invocation["requestStep"] {
@@ -167,9 +166,7 @@ export class RunningInvocation implements Invocation {
     const quota = this.#quotaOfCommand;
     let refusal: Outcome | null = null;
     if (quota?.isActive === true)
-      refusal = hasReturned
-        ? quota.commit(this.#eventBytes, this.#pendingBytes)
-        : quota.abort();
+      refusal = hasReturned ? quota.commit(this.#eventBytes, this.#pendingBytes) : quota.abort();
     this.#isInCommand = false;
     if (hasReturned && refusal === null) this.#attachmentChanges?.commit();
     this.#attachmentChanges = null;

@@ -170,7 +170,10 @@ export class StorageAccount {
       events: events.storedBytes,
       replies: clients.replyBytes,
       idempotency: keys.bytes + keys.spareBytes,
-      other: clients.size * CLIENT_RECORD_BYTES + (schedule.pending?.storedBytes ?? 0) + (messages?.storedBytes ?? 0),
+      other:
+        clients.size * CLIENT_RECORD_BYTES +
+        (schedule.pending?.storedBytes ?? 0) +
+        (messages?.storedBytes ?? 0),
     };
   }
 }
