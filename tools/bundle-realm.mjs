@@ -1,8 +1,10 @@
 // Writes the script that runs inside a service's realm (docs/adr/service-realm.md). The script takes the modules that
 // shared-modules.ts lists from the process, and has its own copies of all others.
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
+import { gzipSync } from "node:zlib";
 import { build } from "rolldown";
+import { timeZoneTable } from "./time-zone-table.mjs";
 
 const pathOf = (path) => fileURLToPath(new URL(`../packages/runtime/${path}`, import.meta.url));
 const LIST = pathOf("src/realm/shared-modules.ts");
@@ -44,4 +46,26 @@ export async function bundleUrlLibrary(licences) {
       postBanner: licences,
     },
   });
+}
+
+/** The library would find a zone's offsets by samples of `Intl`, which miss short periods and depend on the clock. */
+const exactOffsets = {
+  name: "exact-offsets",
+  transform: {
+    filter: { code: "class IntlTimeZone" },
+    handler: (code) => code.replace("this.oe = ", "this.oe = format.offsets ?? "),
+  },
+};
+
+/** Writes the files of temporal-library.ts and time-zones.ts. Their libraries are built in, as that for URLs is. */
+export async function bundleTemporal(licences) {
+  const { output } = await build({
+    input: pathOf("temporal-library.mjs"),
+    plugins: [exactOffsets],
+    checks: { pluginTimings: false },
+    write: false,
+    output: { format: "iife", name: "library", minify: true, postBanner: licences },
+  });
+  writeFileSync(pathOf("dist/realm/temporal-library.js.gz"), gzipSync(output[0].code));
+  writeFileSync(pathOf("dist/realm/time-zones.json.gz"), gzipSync(timeZoneTable()));
 }

@@ -7,7 +7,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { isAbsolute, join, posix, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "rolldown";
-import { bundleRealm, bundleUrlLibrary } from "./bundle-realm.mjs";
+import { bundleRealm, bundleTemporal, bundleUrlLibrary } from "./bundle-realm.mjs";
 import { placeOf, SHIPPED } from "./shipped-packages.mjs";
 
 const ROOT = fileURLToPath(new URL("..", import.meta.url));
@@ -205,6 +205,7 @@ const { output } = await build({
 
 await bundleRealm();
 await bundleUrlLibrary(licencesOf);
+await bundleTemporal(licencesOf);
 
 // Files of sources that were deleted or renamed would otherwise be packed.
 const written = new Set(output.map(({ fileName }) => fileName));

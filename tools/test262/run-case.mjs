@@ -16,7 +16,7 @@ const INSTALL_HARNESS = new Script(
 /** Each import() of Node takes a turn of the event loop. */
 const TURNS_MAX = 20;
 
-let realm = new Realm(false);
+let realm = new Realm();
 
 /** Loads the modules as a replica does, within a counted call. */
 export function rewritten(modules) {
@@ -75,7 +75,7 @@ export async function failureOf({ modules, error, isAsync }, load) {
   try {
     realm.refuseChanges();
   } catch {
-    realm = new Realm(false);
+    realm = new Realm();
   }
   realm.enter({ isCounted: false });
   const done = new Promise((resolve, reject) =>

@@ -3,7 +3,7 @@ import { type Context, defineService } from "./index.ts";
 import { testService } from "./testing.ts";
 
 /**
- * Runs an expression in a command. The source is text, because the types of Node 20 lack the newer built-ins.
+ * Runs an expression in a command. The source is text, because the types of this package lack the newer built-ins.
  */
 function evaluate(source: string): Promise<unknown> {
   const compiled = new Function("context", `return ${source}`) as (context: Context) => unknown;
@@ -43,7 +43,12 @@ test.each<[string, unknown]>([
     "[[5, 6].values().reduce((sum, n) => sum + n), [5, 6].values().find((n) => n > 5), [5].values().some((n) => n > 5), [5].values().every(Boolean)]",
     [11, 6, false, true],
   ],
-  ["[RegExp.escape, Error.isError, Uint8Array.fromHex, JSON.rawJSON, Float16Array].filter(Boolean)", []],
+  ["[RegExp.escape('.'), Uint8Array.fromHex('01').toBase64(), Error.isError(1)]", ["\\.", "AQ==", false]],
+  ["Temporal.Now.instant().epochMilliseconds === context.now", true],
+  [
+    "new Date(0).toTemporalInstant().toZonedDateTimeISO('Asia/Kathmandu').toString()",
+    "1970-01-01T05:30:00+05:30[Asia/Kathmandu]",
+  ],
   [
     "((calls) => ([3, 1, 2, 0].sort((a, b) => (calls.push([a, b].join(String())), a - b)), calls))([])",
     ["13", "02", "01", "21", "23"],
@@ -56,7 +61,7 @@ test.each<[string, unknown]>([
     "(() => { try { JSON.parse('{a') } catch (error) { return error.message } })()",
     "the text is not valid JSON",
   ],
-  ["JSON.parse('1', (...args) => args.length)", 2],
+  ["JSON.parse('1', (...args) => args.length)", 3],
   // U+A7DC, the capital of U+019B, came with Unicode 16, and so did U+1CCD6, an outlined A.
   [
     "['\\u019bé\\u03b1'.toUpperCase(), '\\ua7dcΑΣ'.toLowerCase(), '\\u{1ccd6}ﬁ'.normalize('NFKC')]",
@@ -67,7 +72,12 @@ test.each<[string, unknown]>([
 });
 
 test("the built-ins are Node's own again after a call", async () => {
-  const own = () => [Array.prototype.sort, JSON.parse, Object.getOwnPropertyDescriptor(Object, "groupBy")];
+  const own = () => [
+    Array.prototype.sort,
+    JSON.parse,
+    Temporal,
+    Object.getOwnPropertyDescriptor(Object, "groupBy"),
+  ];
   const before = own();
   await evaluate("1");
   expect(own()).toEqual(before);

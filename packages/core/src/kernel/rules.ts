@@ -47,6 +47,8 @@ const FIRST_LEVEL = {
    * service with sealed attachments states its kind. This follows the level of the version.
    */
   guardedCalls: 10,
+  /** A service has the built-ins of Node 26, with the time zones of IANA 2026f. A realm follows the level of the version. */
+  node26Language: 10,
   /** The distance between checkpoints grows with the state up to 1 GiB, also where units of work set the distance. */
   distantCheckpoints: 10,
   /** Collections store binary rows, and a call searches and counts an entry once. Level 9 cannot read those rows. */

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { matchContracts } from "@destiny/core/service/versions/alike";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { type ProgramModule, traceProgram } from "@destiny/runtime/loading/program-trace";
@@ -28,7 +29,10 @@ const places = new WeakMap<ServiceVersion, RealmVersion | string>();
  */
 export function placeForTest(version: ServiceVersion, realm: boolean | undefined): RealmVersion | undefined {
   if (!(realm ?? (needsRealm(version) && hasModules(version)))) return undefined;
-  const parameters = { sharedGlobals: sourceOf(version)?.()[0]?.sharesGlobals };
+  const parameters = {
+    featureLevel: NEWEST_FEATURE_LEVEL,
+    sharedGlobals: sourceOf(version)?.()[0]?.sharesGlobals,
+  };
   const place = places.get(version) ?? placeInRealm(() => modulesOf(version), version, parameters, version);
   places.set(version, place);
   if (typeof place !== "string") return place;

@@ -403,7 +403,7 @@ export class ServiceVersions {
     if (isRunning && (!this.#sharedState || before?.featureLevel === levels.featureLevel)) return null;
     try {
       tellLevel(this.#sharedState ?? this.#own.create(place).state, levels, origin);
-      return isRunning ? null : flawOfPlace(this.#own.line[place]);
+      return isRunning ? null : flawOfPlace(this.#own.line[place], next.parameters);
     } catch (error) {
       return errorText(error);
     } finally {
@@ -415,6 +415,6 @@ export class ServiceVersions {
     const open = this.#runningEpoch;
     const place = this.#own.indexOf(next);
     const version = place === open?.place ? open.version : this.#own.line[place];
-    return version === undefined ? null : flawOfStack(version);
+    return version === undefined ? null : flawOfStack(version, next.parameters);
   }
 }

@@ -1,4 +1,4 @@
-import type { Level } from "@destiny/core/kernel/rules";
+import { type Level, rulesOf } from "@destiny/core/kernel/rules";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import { versionLevelOf } from "@destiny/core/parameters";
 import type { PagedState, Service } from "@destiny/core/service/interface/service";
@@ -12,6 +12,7 @@ import { repeatThrough, SECOND_RUN } from "../determinism/guard/second-run.ts";
 import { framesOf } from "../determinism/output/error-description.ts";
 import { BACKGROUND_STEP, observed } from "../determinism/output/function-observer.ts";
 import { surviveLateErrors } from "../determinism/output/late-errors.ts";
+import { useNode26 } from "../determinism/portable/language-level.ts";
 import { inScope } from "../program/command-scope.ts";
 import { type EpochTerms, lacksFounding, parametersOf } from "../program/epoch-terms.ts";
 import { shareBuiltIns, useCommonSettings } from "./guard-process.ts";
@@ -42,6 +43,7 @@ export function guardService(
   if (service instanceof KeyValue) return service;
   surviveLateErrors(log);
   useCommonSettings();
+  useNode26(rulesOf(levels).node26Language);
   if (isInRealm !== true) shareBuiltIns();
   const policy = { allow, onCaught: caughtWarner(log) };
   const allowSecondRun = () => setGuardPolicy({ ...policy, runner: SECOND_RUN });

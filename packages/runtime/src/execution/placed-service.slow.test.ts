@@ -45,6 +45,14 @@ test.each([
   expect(() => versions.open(EPOCH)).toThrow(refusal);
 });
 
+test("a module that needs Temporal is refused at level 9, with the cause", () => {
+  const version = versionOf('Temporal.PlainTime.from("17:00");', { rules: "0.7" });
+  const older = { parameters: { featureLevel: OLDEST_FEATURE_LEVEL } } as Genesis;
+  expect(new ServiceVersions(version, { log }).readiness(older)).toContain("from feature level 10 on");
+  expect(() => createPlaced(version, older, log)).toThrow("from feature level 10 on");
+  expect(createPlaced(version, EPOCH, log)).toBeInstanceOf(RealmService);
+});
+
 test("a definition that is given as an instance gets a warning", () => {
   const warn = vi.fn();
   createPlaced(versionOf("", {}).create(), EPOCH, warn);

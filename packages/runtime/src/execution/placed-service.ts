@@ -8,7 +8,7 @@ import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { HostLog } from "@destiny/system/host-log";
 import { languageOptions } from "../determinism/portable/language-options.ts";
 import { ChangedFileError, sourceOf } from "../placement/module-sources.ts";
-import { needsRealm, placeOf } from "../placement/placement.ts";
+import { needsRealm, placeOf, type RealmParameters } from "../placement/placement.ts";
 import type { EpochTerms } from "../program/epoch-terms.ts";
 import { isInstance, newestOf, type Program, STORE_PROGRAM } from "../program/program.ts";
 import { withEarlier } from "../realm/realm-program.ts";
@@ -30,7 +30,7 @@ export function createPlaced(
   // After a few large commands, V8 may allocate the values of all later commands in its old generation.
   setFlagsFromString("--no-allocation-site-pretenuring");
   useCommonSettings();
-  const flaw = isInstance(version) ? null : flawOfPlace(version);
+  const flaw = isInstance(version) ? null : flawOfPlace(version, epoch.parameters);
   if (flaw !== null) throw new ConfigurationError(flaw);
   const placed = isInstance(version)
     ? version.state.view && GIVEN_INSTANCE
@@ -64,10 +64,15 @@ function warnOfPlace(why: string, { parameters }: EpochTerms, log: HostLog): voi
 }
 
 /** Why a version that needs the realm cannot run there; null if it can, or need not. */
-export function flawOfPlace(version: ServiceVersion | undefined): string | null {
+export function flawOfPlace(
+  version: ServiceVersion | undefined,
+  parameters?: RealmParameters,
+): string | null {
   if (version === undefined || !needsRealm(version)) return null;
-  const why = placeOf(version);
+  const why = placeOf(version, parameters);
   if (typeof why !== "string") return null;
+  if (typeof placeOf(version) === "object")
+    return `the program needs built-ins that a version gets from feature level 10 on (${why}): raise the level with destiny upgrade first`;
   const advice = hasChangedFile(version)
     ? "start the process again when nothing changes the program's files, or their owners, modes or links"
     : "remove that from the service's modules, or name what they use of the machine in allow";

@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { HostLog } from "@destiny/system/host-log";
-import { placeOf } from "../placement/placement.ts";
+import { placeOf, type RealmParameters } from "../placement/placement.ts";
 import { isInstance, type Program } from "../program/program.ts";
 import { meter } from "../realm/metering/meter.ts";
 import { whyStackIsSmall, widenStack } from "../realm/metering/stack-room.ts";
@@ -32,8 +32,8 @@ export function refuseAfterOverflow(): void {
 }
 
 /** Why {@link requireStack} would throw for a version; null if it would not, or is not needed. */
-export function flawOfStack(version: Program): string | null {
+export function flawOfStack(version: Program, parameters?: RealmParameters): string | null {
   if (isInstance(version)) return null;
   const why = whyStackIsSmall();
-  return why !== null && typeof placeOf(version) === "object" ? `${TOO_SMALL} ${why}` : null;
+  return why !== null && typeof placeOf(version, parameters) === "object" ? `${TOO_SMALL} ${why}` : null;
 }

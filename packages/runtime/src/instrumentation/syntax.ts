@@ -47,11 +47,11 @@ export function parseScript(
   return parseWith(text, { ...SCRIPT_OPTIONS, onInsertedSemicolon }, onNode);
 }
 
-/** The number of a script's nodes. Undefined unless it has only the syntax that all supported versions of Node know. */
-export function countCommonNodes(text: string): number | undefined {
+/** The number of a script's nodes. Undefined unless it has only the syntax of this edition of ECMAScript. */
+export function countCommonNodes(text: string, ecmaVersion: 2024 | 2026): number | undefined {
   let nodes = 0;
   try {
-    parseWith(text, { ...SCRIPT_OPTIONS, ecmaVersion: 2024 }, () => {
+    parseWith(text, { ...SCRIPT_OPTIONS, ecmaVersion }, () => {
       nodes += 1;
     });
     return nodes;

@@ -1,6 +1,7 @@
 // Decides whether a version of a service runs in the realm, or shares the replica's built-ins.
 
-import type { Parameters } from "@destiny/core/parameters";
+import { rulesOf } from "@destiny/core/kernel/rules";
+import { type Parameters, versionLevelOf } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import { useEnvironment } from "../loading/first-environment.ts";
@@ -13,8 +14,11 @@ import { hasWithheldOutput } from "../realm/machine-modules.ts";
 import { type LoadingRules, RealmProgram, type RealmVersion, resultOrCause } from "../realm/realm-program.ts";
 import { type ModuleSource, sourceOf } from "./module-sources.ts";
 
-/** The parameters of an epoch that change how its version runs in the realm. */
-type RealmParameters = Pick<Parameters, "sharedGlobals" | "limitsLevel">;
+/** The parameters of an epoch that change how its version runs in the realm. Without them, it has the newest rules. */
+export type RealmParameters = Pick<
+  Parameters,
+  "sharedGlobals" | "limitsLevel" | "featureLevel" | "versionLevel"
+>;
 
 /** Why `allow` keeps a version outside the realm: each evaluation would leave its files, processes or sockets open. */
 function flawOfAllowed({ allow }: ServiceVersion): string | undefined {
@@ -27,11 +31,19 @@ export function needsRealm(version: ServiceVersion): boolean {
   return flawOfAllowed(version) === undefined;
 }
 
-const programs = new WeakMap<ModuleSource, RealmProgram | string>();
+const node20Programs = new WeakMap<ModuleSource, RealmProgram | string>();
+const node26Programs = new WeakMap<ModuleSource, RealmProgram | string>();
 
-/** Compiles each program once, or says why that has failed. */
-function compile(source: ModuleSource, wanted?: ServiceId): RealmProgram | string {
-  const program = programs.get(source) ?? resultOrCause(() => new RealmProgram(source(), wanted));
+/** Compiles each program once for each language, or says why that has failed. */
+function compile(
+  source: ModuleSource,
+  parameters?: RealmParameters,
+  wanted?: ServiceId,
+): RealmProgram | string {
+  const hasNode26 =
+    parameters === undefined || rulesOf({ featureLevel: versionLevelOf(parameters) }).node26Language;
+  const programs = hasNode26 ? node26Programs : node20Programs;
+  const program = programs.get(source) ?? resultOrCause(() => new RealmProgram(source(), wanted, hasNode26));
   programs.set(source, program);
   return program;
 }
@@ -46,10 +58,10 @@ function newestRulesOf(program: RealmProgram, allowsEnvironment: boolean): Loadi
 export function placeInRealm(
   source: ModuleSource,
   version: ServiceVersion,
-  { sharedGlobals, limitsLevel }: RealmParameters = {},
+  parameters?: RealmParameters,
   wanted?: ServiceId,
 ): RealmVersion | string {
-  const program = flawOfAllowed(version) ?? compile(source, wanted);
+  const program = flawOfAllowed(version) ?? compile(source, parameters, wanted);
   if (typeof program === "string") return program;
   const allowsEnvironment = version.allow?.includes("environment") === true;
   const line =
@@ -58,6 +70,7 @@ export function placeInRealm(
   const place = line.findIndex((each) => isSameService(each, version));
   if (place < 0) return "it defines other versions each time that it loads";
 
+  const { sharedGlobals, limitsLevel } = parameters ?? {};
   const separation = sharedGlobals ? {} : { globalsOf: place, loaded: line.length - place };
   return { program, place, rules: { allowsEnvironment, isCounted: true, limitsLevel, ...separation } };
 }
@@ -72,8 +85,11 @@ export function placeOf(
 }
 
 /** The versions of a program whose definition is not known yet; undefined if it cannot load in the realm. */
-export function lineInRealm(source: ModuleSource): readonly ServiceVersion[] | undefined {
-  const program = compile(source);
+export function lineInRealm(
+  source: ModuleSource,
+  parameters?: RealmParameters,
+): readonly ServiceVersion[] | undefined {
+  const program = compile(source, parameters);
   if (typeof program === "string") return undefined;
   const environment = { ...process.env };
   for (const allowsEnvironment of [false, true]) {
@@ -89,7 +105,7 @@ export function lineInRealm(source: ModuleSource): readonly ServiceVersion[] | u
  * outside the realm, or will do so after an upgrade.
  */
 export function loadInRealm(source: ModuleSource, { parameters }: EpochTerms): ServiceVersion | undefined {
-  const line = lineInRealm(source);
+  const line = lineInRealm(source, parameters);
   const fits = (version: ServiceVersion) => typeof placeInRealm(source, version, parameters) === "object";
   return line?.every(fits) ? line.at(-1) : undefined;
 }

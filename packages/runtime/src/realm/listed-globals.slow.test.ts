@@ -10,6 +10,7 @@ import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { VIOLATION_GUARD } from "../determinism/guard/violations.ts";
 import { describeError } from "../determinism/output/error-description.ts";
 import { placeInRealm } from "../placement/placement.ts";
+import { Realm } from "./realm.ts";
 import { RealmService } from "./realm-service.ts";
 
 const LIBRARY = "/app/node_modules/library/index.js";
@@ -115,10 +116,19 @@ function reachable(roots: Record<string, unknown>): Map<object, string> {
 
 const namesOf = (owner: object): string[] => Object.getOwnPropertyNames(owner).sort();
 
-test("a service reaches only the recorded members, and none is changeable or of the process", async () => {
-  const { realm } = serviceOf([]);
+function listOf(found: readonly [object, string][]): string {
+  const lines = found.flatMap(([owner, path]) => {
+    const names = path.endsWith(".env")
+      ? []
+      : namesOf(owner).filter((name) => !/^(length|name|prototype|constructor|toJSON)$/.test(name));
+    return names.length === 0 ? [] : [`${path.replace("global.", "")}: ${names.join(" ")}\n`];
+  });
+  return lines.sort().join("");
+}
+
+function reachableIn(realm: Realm): [object, string][] {
   const modules = builtinModules.map((name) => [`node:${name}`, realm.provided(name)] as const);
-  const found = [
+  return [
     ...reachable({
       global: realm.global,
       "Object.prototype": realm.global.Object.prototype,
@@ -126,6 +136,10 @@ test("a service reaches only the recorded members, and none is changeable or of 
       ...Object.fromEntries(modules),
     }),
   ];
+}
+
+test("a service reaches only the recorded members, and none is changeable or of the process", async () => {
+  const found = reachableIn(serviceOf([]).realm);
   // Intl's getters make a new function at each read.
   const isOpen = (each: object, path: string) =>
     (Object.isExtensible(each) && !/Intl.*\.(compare|format)$/.test(path)) ||
@@ -134,13 +148,13 @@ test("a service reaches only the recorded members, and none is changeable or of 
     "global",
     "node:process.env",
   ]);
-  const lines = found.flatMap(([owner, path]) => {
-    const names = path.endsWith(".env")
-      ? []
-      : namesOf(owner).filter((name) => !/^(length|name|prototype|constructor|toJSON)$/.test(name));
-    return names.length === 0 ? [] : [`${path.replace("global.", "")}: ${names.join(" ")}\n`];
-  });
-  await expect(lines.sort().join("")).toMatchFileSnapshot("listed-globals.txt");
+  await expect(listOf(found)).toMatchFileSnapshot("listed-globals.txt");
+});
+
+test("a version of level 9 reaches the members that release 0.9.0 has recorded", () => {
+  expect(crypto.hash("sha256", listOf(reachableIn(new Realm({ hasNode26: false }))))).toBe(
+    "26a60a659e0725d3a4afeb5707ec65a724f098eb13bb9c5cfec638b428344b6c",
+  );
 });
 
 test("the listed functions return only objects of the realm", () => {
@@ -223,7 +237,7 @@ test("a package finds the same process and paths on every machine", () => {
   const library =
     "module.exports = [process.pid, process.version, Object.keys(process.env), __filename, typeof Object.groupBy, typeof Promise.try]";
   expect(serviceOf(["library", "import.meta.url"], { library }).outcomes()).toEqual([
-    [1, "v20.19.0", [], "/service/1/module.js", "function", "undefined"],
+    [1, "v20.19.0", [], "/service/1/module.js", "function", "function"],
     "file:///service/0/module.js",
   ]);
 });

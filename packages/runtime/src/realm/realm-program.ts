@@ -71,12 +71,14 @@ export class RealmProgram {
   readonly #selections = new Map<number | undefined, Selection>();
   #summaries: readonly (Summary | null)[] | undefined;
   readonly #wanted: ServiceId | undefined;
+  readonly #hasNode26: boolean;
   readonly #readings = new Map<string, unknown>();
   readonly #lines = new Map<string, Evaluation["line"] | string>();
   #realm: Realm | undefined;
 
   /** Throws if a module cannot be compiled. A test names the `wanted` service. */
-  constructor(modules: readonly ProgramModule[], wanted?: ServiceId) {
+  constructor(modules: readonly ProgramModule[], wanted?: ServiceId, hasNode26 = true) {
+    this.#hasNode26 = hasNode26;
     this.modules = modules;
     this.#wanted = wanted;
     if (!this.#hasSummaries) this.#select({});
@@ -120,7 +122,7 @@ export class RealmProgram {
 
   /** The program's own realm, so a program that is refused leaves nothing for another one. */
   get realm(): Realm {
-    this.#realm ??= new Realm(false);
+    this.#realm ??= new Realm({ hasNode26: this.#hasNode26 });
     return this.#realm;
   }
 
@@ -156,7 +158,7 @@ export class RealmProgram {
 
   /** Throws if the program changes a realm whose built-ins are not frozen. */
   #tryUnfrozen(rules: LoadingRules): void {
-    const trial = new Realm(true);
+    const trial = new Realm({ isTrial: true, hasNode26: this.#hasNode26 });
     // In the trial, Node may load modules of its own for the first time, and those leave promises too.
     withOwnPromises(trial, () => ({ ...this.#evaluateIn(trial, rules, this.#select(rules)), mayWait: true }));
     trial.refuseChanges();

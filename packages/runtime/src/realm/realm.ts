@@ -11,6 +11,7 @@ import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { checkUse } from "../determinism/guard/resource-guard.ts";
 import { beginHidingFrames } from "../determinism/output/hidden-stacks.ts";
 import { RUNTIME } from "../instrumentation/insertions.ts";
+import type { RealmKind } from "./inside/built-ins.ts";
 import type * as Inside from "./inside/main.ts";
 import { refuseAction } from "./loading.ts";
 import { runCall } from "./metering/budgets.ts";
@@ -48,7 +49,7 @@ export class Realm implements ModuleRealm {
   /** The count of promises when the present evaluation was entered; undefined if it had promises then. */
   #promisesBefore: number | undefined = countForeignPromises();
 
-  constructor(isTrial: boolean) {
+  constructor({ isTrial = false, hasNode26 = true }: Partial<RealmKind> = {}) {
     const { global } = this;
     const requireAt = (path: string | URL): unknown =>
       present(this.#entered, "a running program").requireAt(
@@ -62,7 +63,9 @@ export class Realm implements ModuleRealm {
     const own: Record<string, unknown> = { shared, "node:vm": vm };
     insideScript ??= readInsideScript();
     this.functionOf(insideScript)(this.inside, (name: string) => own[name] ?? node.get(name), Uint8Array);
-    this.#checkBuiltIns = this.inside.prepareRealm(globalThis, isTrial, (name) => node.get(name));
+    this.#checkBuiltIns = this.inside.prepareRealm(globalThis, { isTrial, hasNode26 }, (name) =>
+      node.get(name),
+    );
     node.freeze();
     Reflect.set(global, RUNTIME, this.inside.METERING_RUNTIME);
     DECLARE_RUNTIME.runInContext(global);

@@ -15,6 +15,8 @@ export * from "../determinism/guard/guarded-invocation.ts";
 export * from "../determinism/guard/resource-guard.ts";
 export * from "../determinism/guard/violations.ts";
 export * from "../determinism/output/hidden-stacks.ts";
+export * from "../determinism/portable/temporal-library.ts";
+export * from "../determinism/portable/time-zones.ts";
 export * from "../instrumentation/function-frame.ts";
 export * from "../instrumentation/insertions.ts";
 export * from "../instrumentation/instrument.ts";

@@ -2,6 +2,7 @@ import { freezeClass } from "@destiny/core/service/values/freeze-class";
 import { isInService } from "../../program/command-scope.ts";
 import { restoreFastAccess, shadowableAccessor } from "../built-ins/freeze-built-ins.ts";
 import { ITERATOR_PROTOTYPE } from "../built-ins/list-built-ins.ts";
+import { hasNode26 } from "./language-level.ts";
 import {
   ITERATOR_FUNCTIONS,
   ITERATOR_METHODS,
@@ -10,24 +11,31 @@ import {
   OBJECT_FUNCTIONS,
   SET_METHODS,
 } from "./newer-members.ts";
+import { type MemberTable, node26Members } from "./node-26-members.ts";
 import { sortPortably } from "./portable-sort.ts";
 import { convertAsUnicode14 } from "./portable-text.ts";
+import type { TemporalMeter } from "./temporal-values.ts";
 
 type AnyFunction = (this: unknown, ...args: unknown[]) => unknown;
 type Substitute = (original: AnyFunction, self: unknown, args: unknown[]) => unknown;
 type IsActive = () => boolean;
+type Includes = (owner: object) => boolean;
 type Undo = () => void;
 
 const absent = (...names: string[]): object => Object.fromEntries(names.map((name) => [name, undefined]));
 
-/** The members that only some supported versions of Node have, and what a service finds in their place. */
-const NEWER_MEMBERS: readonly (readonly [owner: object, members: object])[] = [
+/** The members that a service gets from Destiny at every level. */
+const OWN_MEMBERS: MemberTable = [
   [Object, OBJECT_FUNCTIONS],
   [Map, MAP_FUNCTIONS],
   [Map.prototype, MAP_METHODS],
   [WeakMap.prototype, MAP_METHODS],
   [Set.prototype, SET_METHODS],
   [ITERATOR_PROTOTYPE, ITERATOR_METHODS],
+];
+
+/** What a service without the rule `node26Language` finds in place of the members that Node 20 lacks. */
+const NODE_20_MEMBERS: MemberTable = [
   [globalThis, { Iterator: ITERATOR_FUNCTIONS }],
   [globalThis, absent("Float16Array", "Temporal", "URLPattern")],
   [globalThis, absent("DisposableStack", "AsyncDisposableStack", "SuppressedError")],
@@ -43,7 +51,11 @@ const NEWER_MEMBERS: readonly (readonly [owner: object, members: object])[] = [
   [globalThis.Uint8Array, absent("fromBase64", "fromHex")],
   [globalThis.Uint8Array.prototype, absent("toBase64", "toHex", "setFromBase64", "setFromHex")],
 ];
-for (const [, members] of NEWER_MEMBERS) freezeClass(members);
+for (const [, members] of [...OWN_MEMBERS, ...NODE_20_MEMBERS]) freezeClass(members);
+
+/** Outside a realm, no work is counted. */
+const UNCOUNTED: TemporalMeter = { count() {}, nest: (run) => run(), onMade() {} };
+let membersOfProcess: MemberTable | undefined;
 
 const convertText: Substitute = (original, self, args) =>
   convertAsUnicode14(String.prototype.concat.call(self), (text) => original.apply(text, args) as string);
@@ -64,10 +76,7 @@ const toSorted: Substitute = (original, self, [compare]) =>
     ? sortPortably(Array.from(self as unknown[]), compare as never)
     : original.call(self, compare);
 
-/**
- * Node 22 has added a third argument for the reviver, and the line to the message, which a service may
- * return.
- */
+/** The message, which a service may return, differs between versions. In Node 20, the reviver gets two arguments. */
 const parseJson: Substitute = (original, self, [text, reviver]) => {
   let value: unknown;
   try {
@@ -76,6 +85,7 @@ const parseJson: Substitute = (original, self, [text, reviver]) => {
     throw error instanceof SyntaxError ? new SyntaxError("the text is not valid JSON") : error;
   }
   if (typeof reviver !== "function") return value;
+  if (hasNode26()) return original.call(self, text, reviver);
   return original.call(self, text, function (this: unknown, key: string, member: unknown) {
     return reviver.call(this, key, member);
   });
@@ -94,13 +104,12 @@ const DIFFERING_FUNCTIONS: readonly (readonly [owner: object, name: string, subs
 /**
  * Makes the built-ins behave alike on all supported versions of Node while a service runs
  * (docs/adr/node-versions.md). Other code sees no change. Returns the function that undoes the installation.
- * `isActive` may include more code.
  */
-export function installPortableBuiltIns(isActive: IsActive = isInService): Undo {
+export function installPortableBuiltIns(): Undo {
   // A frozen owner has got its members from `installPortableMethods`.
-  const restorers = replaceIn(Object.isExtensible, isActive);
+  const restorers = replaceInProcess(Object.isExtensible);
   return () => {
-    for (const restore of restorers) restore();
+    for (const restore of restorers.reverse()) restore();
     restoreFastAccess(Math);
   };
 }
@@ -110,14 +119,38 @@ export function installPortableMethods(): void {
   const isInherited = (owner: object): boolean =>
     [ITERATOR_PROTOTYPE, Object, Error].includes(owner) ||
     (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
-  replaceIn(isInherited, isInService);
+  replaceInProcess(isInherited);
 }
 
-function replaceIn(includes: (owner: object) => boolean, isActive: IsActive): Undo[] {
+/** As {@link installPortableBuiltIns}, for good and for all code of a realm, whose language is chosen. */
+export function installInRealm(meter: TemporalMeter): void {
+  const always = (): boolean => true;
+  const members = [...OWN_MEMBERS, ...(hasNode26() ? node26Members(meter) : NODE_20_MEMBERS)];
+  replaceMembers(members, always, always);
+  replaceFunctions(always, always);
+}
+
+/** A process passes from one level to the next while its built-ins are frozen, so it has the members of both. */
+function replaceInProcess(includes: Includes): Undo[] {
+  membersOfProcess ??= node26Members(UNCOUNTED);
+  return [
+    ...replaceMembers(OWN_MEMBERS, includes, isInService),
+    ...replaceMembers(NODE_20_MEMBERS, includes, () => isInService() && !hasNode26()),
+    ...replaceMembers(membersOfProcess, includes, () => isInService() && hasNode26()),
+    ...replaceFunctions(includes, isInService),
+  ];
+}
+
+function replaceMembers(table: MemberTable, includes: Includes, isActive: IsActive): Undo[] {
   const restorers: Undo[] = [];
-  for (const [owner, members] of NEWER_MEMBERS.filter(([each]) => includes(each)))
+  for (const [owner, members] of table.filter(([each]) => includes(each)))
     for (const [name, portable] of Object.entries(members))
       restorers.push(replaceMember(owner, name, portable, isActive));
+  return restorers;
+}
+
+function replaceFunctions(includes: Includes, isActive: IsActive): Undo[] {
+  const restorers: Undo[] = [];
   for (const [owner, name, substitute] of DIFFERING_FUNCTIONS)
     if (includes(owner)) restorers.push(replaceFunction(owner, name, substitute, isActive));
   return restorers;

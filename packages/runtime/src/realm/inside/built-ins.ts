@@ -2,21 +2,31 @@ import { freezeBuiltIns } from "../../determinism/built-ins/freeze-built-ins.ts"
 import { listBuiltIns } from "../../determinism/built-ins/list-built-ins.ts";
 import { SavedBuiltIns } from "../../determinism/built-ins/saved-built-ins.ts";
 import { guardBuiltIns } from "../../determinism/guard/determinism-guard.ts";
-import { installPortableBuiltIns } from "../../determinism/portable/portable-built-ins.ts";
+import { useNode26 } from "../../determinism/portable/language-level.ts";
+import { installInRealm } from "../../determinism/portable/portable-built-ins.ts";
 import { fixedRandom, fixedTime, refuseAction } from "../loading.ts";
 import { countSizeSteps } from "../metering/counting.ts";
 import { alignEngine } from "./listed/engine-differences.ts";
 import { prepareErrors } from "./listed/errors.ts";
 import { guardLocaleAlways } from "./listed/intl.ts";
-import { keepListedLanguage, LANGUAGE_GLOBALS } from "./listed/language.ts";
+import { keepListedLanguage, languageGlobals } from "./listed/language.ts";
 import { type GuardedModules, nodeGlobals } from "./listed/node-parts.ts";
 import { structuredClone } from "./listed/structured-clone.ts";
 import { installMetering } from "./metering/runtime.ts";
 import { installPrices, preparePrices } from "./prices/install-prices.ts";
+import { TEMPORAL_METER } from "./prices/node-26-prices.ts";
 import { exemptBuiltIns } from "./prices/own-functions.ts";
 
 type Global = typeof globalThis;
 type Callback = (...args: unknown[]) => void;
+
+/** How a realm differs from others. */
+export interface RealmKind {
+  /** Whether the built-ins stay unfrozen, so that a change to them can be found. */
+  readonly isTrial: boolean;
+  /** The rule `node26Language`. */
+  readonly hasNode26: boolean;
+}
 
 /** A callback that throws makes an error and a rejection. */
 const CALLBACK_STEPS = 3_000;
@@ -36,7 +46,12 @@ const RETURNED = ["Object", "Function", "Array", "ArrayBuffer", "Uint8Array"] as
  * Leaves this realm only the listed built-ins, makes them deterministic, and freezes them unless the realm is for a
  * trial. `outer` is the global object of the process. Returns a function that throws if a built-in has changed.
  */
-export function prepareRealm(outer: Global, isTrial: boolean, node: GuardedModules): () => void {
+export function prepareRealm(
+  outer: Global,
+  { isTrial, hasNode26 }: RealmKind,
+  node: GuardedModules,
+): () => void {
+  useNode26(hasNode26);
   keepListedLanguage();
   const replaced = [...listBuiltIns()];
   fixClock();
@@ -70,13 +85,13 @@ export function prepareRealm(outer: Global, isTrial: boolean, node: GuardedModul
   freezeBuiltIns(builtIns, true);
   exemptBuiltIns(builtIns);
   fixGlobals();
-  installPrices(LANGUAGE_GLOBALS);
+  installPrices(languageGlobals());
   return () => undefined;
 }
 
 /** A loading module finds the same built-ins as a call, so a package chooses the same code on every Node. */
 function hideMachine(): void {
-  installPortableBuiltIns(() => true);
+  installInRealm(TEMPORAL_METER);
   alignEngine();
   guardLocaleAlways();
   prepareErrors();

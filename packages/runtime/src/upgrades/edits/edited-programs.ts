@@ -85,7 +85,7 @@ export class EditedPrograms {
 
   /** The edit that leads from one epoch to the next. Throws if there can be none. */
   between(epoch: EpochTerms, next: Pick<EpochTerms, "programDigest">): ServiceEdit {
-    const flaw = flawOfPlace(this.programOf(next));
+    const flaw = flawOfPlace(this.programOf(next), epoch.parameters);
     if (flaw !== null) throw new ConfigurationError(flaw);
     const environment = { ...process.env };
     const running = unused(this.programOf(epoch), epoch);

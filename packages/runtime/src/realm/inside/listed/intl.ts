@@ -1,5 +1,6 @@
 import { INTL_TEXT } from "../../../determinism/guard/determinism-guard.ts";
 import { violation } from "../../../determinism/guard/violations.ts";
+import { hasNode26 } from "../../../determinism/portable/language-level.ts";
 import { inScope } from "../../../program/command-scope.ts";
 import { currentLoading, isReadByOwnFile } from "../../loading.ts";
 import { countSizeSteps } from "../../metering/counting.ts";
@@ -16,7 +17,7 @@ function refuse(): never {
 
 /** An `Intl` without the machine's data. A module can create formatters while it loads, and nobody can use them. */
 export function intlObject(): Members {
-  const classes = membersNamed(CLASSES, () => {
+  const classes = membersNamed(hasNode26() ? `${CLASSES} DurationFormat` : CLASSES, () => {
     function Formatter(): object {
       // This fails a call. A thrown error would make libraries cache that a time zone is unknown.
       violation(INTL_TEXT);

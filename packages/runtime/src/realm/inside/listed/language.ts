@@ -1,7 +1,8 @@
-// The globals and members of JavaScript that a service has: those of Node 20, without
-// WebAssembly, shared memory and Intl. `portable/` adds some newer ones.
+// The globals and members of JavaScript that a service has: those of Node 26, without WebAssembly, shared memory and
+// Intl. The lists have those that V8 provides, and `portable/` adds the others.
 
 import { ITERATOR_PROTOTYPE } from "../../../determinism/built-ins/list-built-ins.ts";
+import { hasNode26 } from "../../../determinism/portable/language-level.ts";
 import { intlObject } from "./intl.ts";
 
 const GLOBALS = `Object Function Array Number parseFloat parseInt Infinity NaN undefined Boolean String Symbol
@@ -9,8 +10,6 @@ const GLOBALS = `Object Function Array Number parseFloat parseInt Infinity NaN u
   JSON Math ArrayBuffer Uint8Array Int8Array Uint16Array Int16Array Uint32Array Int32Array Float32Array
   Float64Array Uint8ClampedArray BigUint64Array BigInt64Array DataView Map BigInt Set WeakMap WeakSet Proxy
   Reflect decodeURI decodeURIComponent encodeURI encodeURIComponent escape unescape eval isFinite isNaN`;
-/** The names of the language's globals that stay. */
-export const LANGUAGE_GLOBALS: readonly string[] = GLOBALS.split(/\s+/);
 /** The realm has its own versions of these globals. */
 const REPLACED = `globalThis Intl WeakRef FinalizationRegistry console process crypto performance fetch
   structuredClone setTimeout setInterval setImmediate clearTimeout clearInterval clearImmediate`;
@@ -77,17 +76,44 @@ const MEMBERS: Readonly<Record<string, string>> = {
     reduceRight set slice some sort subarray toLocaleString toString toReversed toSorted with`,
 };
 
+/** What the rule `node26Language` adds. The standard leaves no freedom in the results of these. */
+const NODE_26_GLOBALS = "Iterator Float16Array DisposableStack AsyncDisposableStack SuppressedError";
+const NODE_26_MEMBERS: typeof MEMBERS = {
+  Array: "fromAsync",
+  "ArrayBuffer.prototype": "transfer transferToFixedLength detached",
+  "AsyncDisposableStack.prototype": "use adopt defer move disposeAsync disposed",
+  "DataView.prototype": "getFloat16 setFloat16",
+  "DisposableStack.prototype": "use adopt defer move dispose disposed",
+  Error: "isError",
+  JSON: "isRawJSON",
+  Math: "f16round",
+  Promise: "try withResolvers",
+  RegExp: "escape",
+  "Uint8Array.prototype": "toBase64 toHex",
+};
+
+/** The names of the language's globals that stay. */
+export function languageGlobals(): string[] {
+  return (hasNode26() ? `${GLOBALS} ${NODE_26_GLOBALS}` : GLOBALS).split(/\s+/);
+}
+
+function membersOf(path: string): string {
+  return [COMMON_MEMBERS, MEMBERS[path], hasNode26() ? NODE_26_MEMBERS[path] : ""].join(" ");
+}
+
 /** Deletes all else that this version of V8 has put into the realm. */
 export function keepListedLanguage(): void {
-  keepOnly(globalThis, `${GLOBALS} ${REPLACED}`);
+  const globals = languageGlobals();
+  keepOnly(globalThis, [...globals, REPLACED].join(" "));
   Object.assign(globalThis, { Intl: intlObject() });
-  const owners = LANGUAGE_GLOBALS.map((name) => [name, Reflect.get(globalThis, name)]);
+  const owners = globals.map((name) => [name, Reflect.get(globalThis, name)]);
   for (const [name, owner] of [...owners, ["TypedArray", Object.getPrototypeOf(Int8Array)]]) {
-    keepOnly(Object(owner), `${COMMON_MEMBERS} ${MEMBERS[name] ?? ""}`);
-    keepOnly(Object(owner?.prototype), `${COMMON_MEMBERS} ${MEMBERS[`${name}.prototype`] ?? ""}`);
+    keepOnly(Object(owner), membersOf(name));
+    keepOnly(Object(owner?.prototype), membersOf(`${name}.prototype`));
   }
+  const kept: PropertyKey[] = hasNode26() ? ["constructor", Symbol.toStringTag, Symbol.dispose] : [];
   for (const key of Reflect.ownKeys(ITERATOR_PROTOTYPE))
-    if (key !== Symbol.iterator) Reflect.deleteProperty(ITERATOR_PROTOTYPE, key);
+    if (key !== Symbol.iterator && !kept.includes(key)) Reflect.deleteProperty(ITERATOR_PROTOTYPE, key);
 }
 
 function keepOnly(owner: object, names: string): void {

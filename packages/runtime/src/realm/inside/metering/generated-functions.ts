@@ -1,5 +1,6 @@
 // Libraries such as Zod and Ajv compile schemas to functions while a service runs.
 import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
+import { hasNode26 } from "../../../determinism/portable/language-level.ts";
 import { withoutInsertions } from "../../../instrumentation/insertions.ts";
 import { instrument } from "../../../instrumentation/instrument.ts";
 import { countCommonNodes } from "../../../instrumentation/syntax.ts";
@@ -13,7 +14,10 @@ const CHARACTER_STEPS = 20;
 /** Formulas have five times as many nodes of syntax for their length as other code, and each node gets a counter. */
 const NODE_STEPS = 700;
 const KEPT_LENGTH_MAX = 16_384;
-const INVALID_CODE = "the code is not valid in ECMAScript 2024";
+
+/** The edition of ECMAScript that generated code may use, whatever later versions of Node accept. */
+const edition = (): 2024 | 2026 => (hasNode26() ? 2026 : 2024);
+const invalidCode = (): Error => new SyntaxError(`the code is not valid in ECMAScript ${edition()}`);
 
 /** Each evaluation of a program generates the same sources again. */
 const kept = new BoundedMap<string, { readonly nodes: number; readonly counted: string }>(512);
@@ -24,8 +28,8 @@ export function countedSource(source: unknown): unknown {
   charge(COMPILATION_STEPS + CHARACTER_STEPS * source.length);
   countSizeSteps(2 * COMPILATION_STEPS + 6 * CHARACTER_STEPS * source.length);
   const known = kept.get(source);
-  const nodes = known?.nodes ?? countCommonNodes(source);
-  if (nodes === undefined) throw new SyntaxError(INVALID_CODE);
+  const nodes = known?.nodes ?? countCommonNodes(source, edition());
+  if (nodes === undefined) throw invalidCode();
   chargeEngine(NODE_STEPS * nodes - 7 * CHARACTER_STEPS * source.length);
   const counted = known?.counted ?? instrument(source);
   if (source.length <= KEPT_LENGTH_MAX) kept.set(source, { nodes, counted });
@@ -44,7 +48,7 @@ function generated(texts: readonly unknown[], make: () => object, counted: (made
     if (!(error instanceof SyntaxError)) throw error;
     if (made !== undefined) Object.assign(meter, before);
     chargeRefused(texts);
-    throw new SyntaxError(INVALID_CODE);
+    throw invalidCode();
   }
 }
 

@@ -1,5 +1,6 @@
 // Every function of the language has a price: by the sizes of its operands and result, unless a list has a better one.
 import { ITERATOR_PROTOTYPE } from "../../../determinism/built-ins/list-built-ins.ts";
+import { hasNode26 } from "../../../determinism/portable/language-level.ts";
 import { keepMessage } from "../../engine-messages.ts";
 import { meter } from "../../metering/meter.ts";
 import { replaceNative } from "../metering/generated-functions.ts";
@@ -9,6 +10,7 @@ import { listed } from "./iteration.ts";
 import { read } from "./joined-texts.ts";
 import { joinPrice, LIST_PRICES } from "./list-prices.ts";
 import { NESTED_PRICES } from "./nested-prices.ts";
+import { NODE_26_PRICES } from "./node-26-prices.ts";
 import { OBJECT_PRICES } from "./object-prices.ts";
 import { writeOneNaN } from "./one-nan.ts";
 import { printed } from "./operators.ts";
@@ -124,6 +126,7 @@ export function installPrices(globals: readonly string[]): void {
     ...[TEXT_PRICES, LIST_PRICES, OBJECT_PRICES, NESTED_PRICES, OTHER_PRICES].flatMap((list) => [
       ...entriesOf(list),
     ]),
+    ...entriesOf(hasNode26() ? NODE_26_PRICES : {}),
     ...always,
   ]);
   writeOneNaN(prices);

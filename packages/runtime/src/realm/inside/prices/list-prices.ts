@@ -235,7 +235,7 @@ function elementsOf(source: unknown, view?: unknown): unknown {
 }
 
 /** The constructor of a typed array. */
-function allocating(bytesPerItem: number): Price {
+export function allocating(bytesPerItem: number): Price {
   return before((_, args) => {
     if (Object(args[0]) !== args[0]) return 80 + STEPS.byte * bytesPerItem * Math.max(0, numberAt(args, 0));
     for (const each of args.slice(1)) numeric(each);

@@ -17,6 +17,9 @@ import {
   STEPS,
 } from "./sizes.ts";
 
+/** Taken before a realm of level 9 loses it. */
+const { isRawJSON } = JSON as unknown as { isRawJSON(value: unknown): value is { rawJSON: string } };
+
 const parse: Price = (builtIn, self, [given, reviver]) => {
   const text = textOf(given);
   const isRevived = typeof reviver === "function";
@@ -52,6 +55,11 @@ function chargeWritten(value: unknown): void {
   if (typeof value === "string") chargeSize(escapedSteps(value));
   else if (typeof value === "number") printed(value);
   else if (ArrayBuffer.isView(value)) indexed(value);
+  else chargeRaw(value);
+}
+
+function chargeRaw(value: unknown): void {
+  if (isRawJSON(value)) chargeSize(value.rawJSON.length);
 }
 
 /** An escaped character takes up to six. */
@@ -87,6 +95,7 @@ const stringify: Price = (builtIn, self, [value, replacer, space]) => {
 function chargeTree(value: unknown, names: unknown[], indentation: number, path: unknown[]): void {
   chargeSize(STEPS.entry + (2 * indentation + 1) * path.length);
   if (typeof value === "string") chargeSize(escapedSteps(value));
+  else chargeRaw(value);
   if (typeof value !== "object" || value === null || path.includes(value)) return;
   const depth = enter(0, VALUE_LEVELS);
   path.push(value);

@@ -1,6 +1,6 @@
 // The bits of a NaN depend on the version of V8, and on whether the code that has made it was optimised. A service sees
 // them once it writes that number as bytes. So every NaN is written with the same bits.
-import { isArrayBuffer, isFloat32Array, isFloat64Array, isProxy } from "node:util/types";
+import { isArrayBuffer, isFloat16Array, isFloat32Array, isFloat64Array, isProxy } from "node:util/types";
 import { type BuiltIn, chargeSize, lengthOf, type Price } from "./sizes.ts";
 
 const { apply } = Reflect;
@@ -12,8 +12,8 @@ export function isAnyNaN(value: unknown): boolean {
 }
 
 /** Whether the items of the value are floating-point numbers. */
-export function holdsFloats(value: unknown): value is Float32Array | Float64Array {
-  return isFloat64Array(value) || isFloat32Array(value);
+export function holdsFloats(value: unknown): value is Float16Array | Float32Array | Float64Array {
+  return isFloat64Array(value) || isFloat32Array(value) || isFloat16Array(value);
 }
 
 /** The arguments, with the usual NaN in place of another one at this index. */
@@ -51,11 +51,11 @@ const writing: Price = (builtIn, self, args) => apply(builtIn, self, withOneNaN(
 export function writeOneNaN(prices: Map<unknown, Price | null>): void {
   const { from, of, prototype } = TypedArray;
   const writers: readonly (readonly [Price, ...unknown[]])[] = [
-    [constructing, Float32Array, Float64Array],
+    [constructing, Float16Array, Float32Array, Float64Array],
     [making, from, of, prototype.map, prototype.with],
     [filling, prototype.fill],
     [setting, prototype.set],
-    [writing, DataView.prototype.setFloat32, DataView.prototype.setFloat64],
+    [writing, DataView.prototype.setFloat16, DataView.prototype.setFloat32, DataView.prototype.setFloat64],
   ];
   for (const [write, ...builtIns] of writers)
     for (const each of builtIns) prices.set(each, around(write, prices.get(each) ?? apply));
