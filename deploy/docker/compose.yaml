@@ -1,4 +1,4 @@
-# Four replicas on one host, for trying Destiny out. The host is a single point of failure. docs/deployment.md has the commands.
+# Four replicas on one host, for trying Destiny out. The host is a single point of failure. deploy/README.md has the commands.
 name: destiny
 
 x-image: &image

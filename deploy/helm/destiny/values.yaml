@@ -1,9 +1,9 @@
-# Each machine M gets a stateful set, a service and a volume, all named RELEASE-M, and needs a secret of that name (docs/deployment.md).
+# Each machine M gets a stateful set, a service and a volume, all named RELEASE-M, and needs a secret of that name (deploy/README.md).
 # A single stateful set would have to give every pod the keys of all replicas.
 machines: [0, 1, 2, 3]
 
 image:
-  # No image is published. Build one as docs/deployment.md shows, and push it to your own registry.
+  # No image is published. Build one as deploy/README.md shows, and push it to your own registry.
   repository: destiny
   # The chart's appVersion if empty.
   tag: ""
