@@ -93,6 +93,7 @@ export const replicaSubfolders = {
     "events",
     "attachments",
     "messages",
+    "failures",
     "quota",
   ],
   execution: ["invocation", "time"],

@@ -511,6 +511,46 @@ tests:
           eval_time: 30m,
           exp_samples: [{ value: 0 }],
         }
+  - name: DestinyWorkFailed fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_open_failures{job="destiny",instance="a"}', values: 0x28 1x30 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyWorkFailed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyWorkFailed stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_open_failures{job="destiny",instance="a"}', values: 3x20 0x40 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyWorkFailed",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
+  - name: DestinyCommandHeld fires
+    interval: 1m
+    input_series:
+      - { series: 'destiny_held_commands{job="destiny",instance="a"}', values: 1x60 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyCommandHeld",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 1 }],
+        }
+  - name: DestinyCommandHeld stays quiet
+    interval: 1m
+    input_series:
+      - { series: 'destiny_held_commands{job="destiny",instance="a"}', values: 0x20 1x40 }
+    promql_expr_test:
+      - {
+          expr: 'count(ALERTS{alertname="DestinyCommandHeld",alertstate="firing"}) or vector(0)',
+          eval_time: 30m,
+          exp_samples: [{ value: 0 }],
+        }
   - name: DestinyChangeStuck fires
     interval: 1m
     input_series:

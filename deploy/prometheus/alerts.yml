@@ -165,6 +165,19 @@ groups:
         annotations:
           summary: Requests with new idempotency keys may soon be refused
           description: Lower --idempotency-age of the busiest gateways, or let commands return less. See docs/gateway.md.
+      - alert: DestinyWorkFailed
+        expr: max by (job) (destiny_open_failures) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: A scheduled command or other background work has failed
+          description: destiny failures lists the errors, and repeats or dismisses the work.
+      - alert: DestinyCommandHeld
+        expr: max by (job) (destiny_held_commands) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: A scheduled or recurring command has been unable to run for 15 minutes
+          description: destiny status names it, and the replicas' logs have its error.
       - alert: DestinyChangeStuck
         expr: max by (job) (destiny_change_pending) == 1
         for: 20m

@@ -64,6 +64,7 @@ const COMMANDS: Readonly<Record<CommandName, () => Promise<Command>>> = {
   import: async () => (await import("./commands/service/import.ts")).importCommand(),
   events: async () => (await import("./commands/service/events.ts")).eventsCommand(),
   messages: async () => (await import("./commands/service/messages.ts")).messagesCommand(),
+  failures: async () => (await import("./commands/service/failures.ts")).failuresCommand(),
   verify: async () => (await import("./commands/inspect/verify.ts")).verifyCommand(),
   status: async () => (await import("./commands/inspect/status.ts")).statusCommand(),
   data: async () => (await import("./commands/inspect/data.ts")).dataCommand(),

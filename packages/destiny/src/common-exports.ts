@@ -12,6 +12,8 @@ export type {
   CommandContext,
   Context,
   Erasure,
+  FailureListing,
+  FailureSettling,
   NamedCaller,
   NamedCommandContext,
   QueryContext,
@@ -54,6 +56,8 @@ export type {
   OrderedIndex,
   Range,
 } from "@destiny/core/service/interface/collection-types";
+export type { Failure, FailureOptions, FailurePage } from "@destiny/core/service/interface/failures";
+export type { Occurrence, Recurrence } from "@destiny/core/service/interface/recurrence";
 export type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 export type { Json } from "@destiny/core/service/values/canonical-json";
 export type {

@@ -4,6 +4,7 @@ import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { checkOptionNames, type OptionNames } from "@destiny/core/kernel/options";
 import type { AnyEvents } from "@destiny/core/service/calling/event-kinds";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
+import type { Failure } from "@destiny/core/service/interface/failures";
 import { decodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { originalOf } from "@destiny/core/service/values/original-error";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
@@ -101,8 +102,8 @@ export interface ScheduledRun {
   /** The time for which the command was scheduled. */
   readonly at: number;
   /**
-   * Why the command failed; absent if it returned. A failed command has changed nothing, and runs again only
-   * if it has met an unfinished index or conversion.
+   * Why the command failed; absent if it returned. A failed command has changed nothing. It runs again
+   * if it has met an unfinished index or conversion, and otherwise stays in `failures`.
    */
   readonly error?: DestinyError;
 }
@@ -114,7 +115,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   /** The calls of a signed-in user, whose `context.user` is `name`. Throws for a role that the service lacks. */
   user(name: string, options?: UserOptions): Calls<Commands> & Calls<Queries>;
   /**
-   * Moves the clock forward, runs each scheduled command that is due at its own time, and returns those
+   * Moves the clock forward, runs each scheduled or recurring command that is due at its own time, and returns those
    * commands in order.
    */
   advance(millis: number): ScheduledRun[];
@@ -135,6 +136,8 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   runSteps(count?: number): void;
   /** The collections whose conversions or indexes are unfinished, as `destiny status --json` lists them. */
   readonly conversions: CollectionProgress[];
+  /** The work of all callers that has failed while no client waited, and that no command has settled. */
+  readonly failures: Failure[];
   /**
    * The state in the version in force: a frozen copy of a plain state, or the collections without `set`,
    * `insert` and `delete`. A state with its own `snapshot` is a restored copy.
@@ -189,6 +192,9 @@ function testedOn<Commands, Queries, Events, State>(
     runSteps: (count) => replica.runSteps(checkSteps(count)),
     get conversions() {
       return replica.conversions;
+    },
+    get failures() {
+      return replica.failures;
     },
     client: (name) => bind(service, transportTo(replica, testId(name))),
     user(name, options) {

@@ -5,6 +5,7 @@ import type { LiveReport } from "@destiny/node/live/live-report";
 import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
+import { Background } from "./background.tsx";
 import { CallForm } from "./call-form.tsx";
 import { Charts } from "./charts.tsx";
 import { Data } from "./data/data.tsx";
@@ -57,6 +58,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
         <Survival report={report} />
         <OwnService service={service} mayCall={hasAccess} user={local?.user} follow={follow} />
+        <Background statuses={statuses} />
         {!cluster.keyValue && data}
         <Charts report={report} series={series} members={view.replicas.map(({ member }) => member)} />
         <Replicas

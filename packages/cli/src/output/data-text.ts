@@ -16,6 +16,7 @@ import {
   shareText,
   usageText,
 } from "@destiny/node/data/usage-text";
+import { formatFailure } from "./failure-text.ts";
 import { formatTable } from "./print.ts";
 import { printable } from "./user-text.ts";
 
@@ -52,6 +53,7 @@ function listOf(report: Listed, question: DataQuestion): string {
   if (report.view === "functions")
     return [functionsOf(report.rows), liveQueriesOf(report.rows)].filter(Boolean).join("\n\n");
   if (report.view === "attachments") return attachmentsOf(report.rows);
+  if (report.view === "failures") return report.rows.map(formatFailure).join("\n");
   if (report.view === "scheduled") {
     const rows = report.rows.map((row) => [row.id, timeOf(row), row.name, callerOf(row), json(row.argument)]);
     return table(["id", "due", "command", "caller", "argument"], rows);
@@ -68,7 +70,7 @@ function listOf(report: Listed, question: DataQuestion): string {
 /** Each line is whole JSON, so that it can be the argument of a call. */
 function attachmentsOf(rows: readonly AttachmentRow[]): string {
   return [
-    "No entry refers to these attachments, and no scheduled command:",
+    "No entry refers to these attachments, and no scheduled or failed command:",
     rows.map((row) => printable(json(row))).join("\n"),
     "To erase one, pass its line to a command that takes attachment({ taken: true }) and calls erase.",
   ].join("\n\n");

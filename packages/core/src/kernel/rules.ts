@@ -57,6 +57,8 @@ const FIRST_LEVEL = {
   searches: 10,
   /** An entry stays in the share of its creator. At level 9, it moves to whoever has enlarged it last. */
   lastingOwners: 10,
+  /** Work that fails while no client waits stays in the state, and commands can recur. Level 9 only logs a failure. */
+  keptFailures: 10,
 } as const;
 
 /**

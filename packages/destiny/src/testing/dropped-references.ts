@@ -1,4 +1,3 @@
-import type { Schedule } from "@destiny/core/replica/execution/time/schedule";
 import type { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
 import type { PagedState } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
@@ -11,15 +10,16 @@ import { inScope } from "@destiny/runtime/program/command-scope";
  * searched only if a command has removed an id and has not written it again.
  */
 export class DroppedReferences {
-  readonly #schedule: Schedule;
+  /** The commands that wait or have failed. */
+  readonly #commands: () => Iterable<Uint8Array>;
   /** The ids of the taken attachments of which no warning has told. */
   readonly #kept = new Set<string>();
   /** The ids that the running command has taken or removed from some place, and those that it has written. */
   readonly #removed = new Set<string>();
   readonly #written = new Set<string>();
 
-  constructor(table: AttachmentTable, schedule: Schedule) {
-    this.#schedule = schedule;
+  constructor(table: AttachmentTable, commands: () => Iterable<Uint8Array>) {
+    this.#commands = commands;
     table.listeners.add((id) => {
       if (table.get(id)?.state !== "taken") return void this.#kept.delete(toHex(id));
       this.#kept.add(toHex(id));
@@ -35,12 +35,12 @@ export class DroppedReferences {
     });
   }
 
-  /** Notes an entry that was replaced, or a scheduled command that has run or was cancelled. */
+  /** Notes an entry that was replaced, or a scheduled command that has run, was cancelled or was dismissed. */
   onRemoved(content: string | Uint8Array): void {
     if (this.#kept.size > 0) for (const id of idsIn(content)) this.#removed.add(id);
   }
 
-  /** To be called after each command, also if it has failed: a scheduled command is then gone too. */
+  /** To be called after each command, also if it has failed. */
   afterCommand(call: Uint8Array, state: PagedState): void {
     const removed = [...this.#removed].filter((id) => this.#kept.has(id) && !this.#written.has(id));
     this.#check(`the command ${functionNameOf(call)}`, state, state.entryWatchers ? removed : this.#kept);
@@ -56,7 +56,7 @@ export class DroppedReferences {
     this.#written.clear();
     if (dropped.size === 0) return;
     try {
-      Array.from(removeMentioned(dropped, state, () => this.#schedule.commands()));
+      Array.from(removeMentioned(dropped, state, this.#commands));
     } catch {
       // An entry whose conversion fails may have the reference, and must not fail an unrelated call.
       return;

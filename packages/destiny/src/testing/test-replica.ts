@@ -5,22 +5,21 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
-import type {
-  ScheduledCommand,
-  ScheduleSink,
-} from "@destiny/core/replica/execution/invocation/schedule-changes";
+import type { ScheduledCommand } from "@destiny/core/replica/execution/invocation/schedule-changes";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
-import { Schedule } from "@destiny/core/replica/execution/time/schedule";
+import { CommandScheduler } from "@destiny/core/replica/execution/time/command-scheduler";
+import type { Schedule } from "@destiny/core/replica/execution/time/schedule";
+import { UnfinishedCommand } from "@destiny/core/replica/execution/time/unfinished-command";
 import { AttachmentTable } from "@destiny/core/replica/state/attachments/attachment-table";
-import { QUOTA_LIMITS } from "@destiny/core/replica/state/quota/quota-limits";
-import { retryMillisOf } from "@destiny/core/service/collections/errors";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
+import { decodeFailure, type Failure } from "@destiny/core/service/interface/failures";
 import {
   cancelThrough,
   type Invocation,
   type ServiceEvent,
   sendThrough,
   withAttachments,
+  withFailures,
 } from "@destiny/core/service/interface/invocation";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
@@ -30,8 +29,10 @@ import { withOriginal } from "@destiny/core/service/values/original-error";
 import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible";
 import { lineOf, type ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/state-tree";
-import { type Outcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
+import { traitsOf } from "@destiny/core/traits/traits-of";
+import type { Outcome } from "@destiny/core/wire/clients/reply";
 import { accountOf, type User, userIdOf } from "@destiny/core/wire/clients/user-id";
+import { toHex } from "@destiny/core/wire/hex";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ClientNames } from "@destiny/node/genesis/genesis";
@@ -49,6 +50,7 @@ import { runConversion, tryConversion } from "@destiny/runtime/determinism/guard
 import { runGuarded } from "@destiny/runtime/determinism/guard/guarded-invocation";
 import { setFunctionObserver } from "@destiny/runtime/determinism/output/function-observer";
 import { installPortableBuiltIns } from "@destiny/runtime/determinism/portable/portable-built-ins";
+import { readTimeZones } from "@destiny/runtime/determinism/portable/time-zones";
 import { sourceOf } from "@destiny/runtime/placement/module-sources";
 import { inScope } from "@destiny/runtime/program/command-scope";
 import { describeService, isSameService } from "@destiny/runtime/program/program";
@@ -102,7 +104,7 @@ export class TestReplica {
   readonly #realm: boolean | undefined;
   #version: TestedVersion;
   readonly #parameters = { featureLevel: NEWEST_FEATURE_LEVEL, versionLevel: NEWEST_FEATURE_LEVEL };
-  readonly #schedule = new Schedule(entriesInMemory());
+  readonly #commands: CommandScheduler;
   readonly #attachments = new AttachmentTable({
     self: 0,
     faults: FaultModel.hybrid(3),
@@ -110,7 +112,7 @@ export class TestReplica {
     hash: digestOf,
     ownerOf: accountOf,
   });
-  readonly #dropped = new DroppedReferences(this.#attachments, this.#schedule);
+  readonly #dropped = new DroppedReferences(this.#attachments, () => this.#commands.commands());
   readonly #contents = new Map<Digest, readonly Uint8Array[]>();
   readonly #names = new Map<Digest, string>();
   /** The built-ins as they were before the running call. */
@@ -154,6 +156,8 @@ export class TestReplica {
       keyNames.set(this.callerOf(gateway, undefined), organisation);
       return this.execute(operation, gateway).outcome;
     });
+    this.#commands = this.#scheduler(keyNames);
+    this.#followRecurring();
     this.#runner = new OperationRunner({
       messages: this.messages.table,
       attachments: this.#attachments,
@@ -167,8 +171,50 @@ export class TestReplica {
       },
       hash: digestOf,
       events: { append: (event) => this.events.push(event) },
-      schedule: sinkOf(this.#schedule, () => this.#now, this.#dropped),
+      schedule: this.#commands,
+      failures: this.#commands.failures,
     });
+  }
+
+  /** In a cluster too, the keys of one name are one organisation. */
+  #scheduler(names: ReadonlyMap<Digest, string>): CommandScheduler {
+    const now = (): number => this.#now;
+    const commands = new CommandScheduler(
+      {
+        hash: digestOf,
+        parameters: this.#parameters,
+        traits: traitsOf(this.#service),
+        unfinished: new UnfinishedCommand(),
+        clientPolicy: { names, owners: names },
+        textOfCaller: (caller) => this.#names.get(caller) ?? toHex(caller),
+        onDropped: (command) => this.#dropped.onRemoved(command),
+      },
+      {
+        get serviceTime() {
+          return now();
+        },
+        leaseTime: undefined,
+        onChange: () => undefined,
+      },
+    );
+    commands.open(entriesInMemory());
+    return commands;
+  }
+
+  /** Begins, changes and ends the series of recurring commands as the version in force declares. */
+  #followRecurring(): void {
+    this.#commands.serve(this.#service, (name) => readTimeZones()(name));
+    this.#commands.recurring.follow(this.#now);
+  }
+
+  get #schedule(): Schedule {
+    return present(this.#commands.pending, "an open schedule");
+  }
+
+  /** The failures of all callers. */
+  get failures(): Failure[] {
+    const { failures } = this.#commands;
+    return Array.from(failures.select({ after: 0 }), (number) => decodeFailure(failures.shown(number)));
   }
 
   get #service(): Service {
@@ -204,7 +250,7 @@ export class TestReplica {
     const { line, converters } = version.evaluate();
     const running = new Convertible(this.#service, line.slice(place));
     running.follow(line.slice(place), converters);
-    const calls = new CallUpgrade(line.slice(place), this.#schedule);
+    const calls = new CallUpgrade(line.slice(place), this.#commands.forUpgrade);
     this.#thrown = undefined;
     const { state } = this.#service;
     const pages = state.background && pagesOf(state).map((page) => page.slice());
@@ -222,6 +268,7 @@ export class TestReplica {
     service.state.load(pagesOf(running.state));
     this.#version = version;
     this.#parameters.versionLevel = levelOf(given);
+    this.#followRecurring();
     this.#dropped.watch(service.state);
     this.#guarded(() => this.#dropped.afterUpgrade(next.version, service.state));
   }
@@ -299,7 +346,7 @@ export class TestReplica {
       while (this.#schedule.due <= end) {
         if (ran.length === RUNS_MAX) {
           throw new Error(
-            `advance has run ${RUNS_MAX} scheduled commands: does a command schedule itself without a delay?`,
+            `advance has run ${RUNS_MAX} scheduled commands: does a command schedule itself without a delay, or recur every minute?`,
           );
         }
         if (ran.length === CHECKED_RUNS_MAX) this.#builtIns = undefined;
@@ -308,9 +355,7 @@ export class TestReplica {
         const operation = encodeOperation(OperationKind.Command, next.command);
         const { outcome, error } = this.#run(operation, next, true);
         ran.push({ scheduled: next, outcome, error });
-        const retryMillis = delayOfRepeat(outcome);
-        if (retryMillis !== undefined)
-          this.#schedule.add({ ...next, at: next.at + retryMillis }, next.number);
+        this.#commands.end(next, outcome);
         this.#dropped.onRemoved(next.command);
         this.#dropped.afterCommand(next.command, this.#service.state);
       }
@@ -367,12 +412,6 @@ export class TestReplica {
   }
 }
 
-/** After how long a scheduled command with this outcome runs again; undefined if it does not. */
-function delayOfRepeat(outcome: Outcome): number | undefined {
-  const lacksRoom = !outcome.ok && outcome.code === OutcomeCode.QuotaExceeded;
-  return lacksRoom ? QUOTA_LIMITS.retryMillis : retryMillisOf(outcome);
-}
-
 /** A built file may hold a version that came into force under the last release. */
 function levelOf(given: ServiceVersion): number {
   return sourceOf(given) === undefined ? NEWEST_FEATURE_LEVEL : OLDEST_FEATURE_LEVEL;
@@ -382,25 +421,6 @@ function levelOf(given: ServiceVersion): number {
 function refuseFlaw(given: ServiceVersion, line: readonly ServiceVersion[]): void {
   const flaw = sourceOf(given) === undefined ? flawOfNewVersion(line) : null;
   if (flaw !== null) throw new ConfigurationError(flaw);
-}
-
-function sinkOf(schedule: Schedule, now: () => number, dropped: DroppedReferences): ScheduleSink {
-  const sink = {
-    lastNumber: 0,
-    refusal: schedule.refusal.bind(schedule),
-    find: schedule.find.bind(schedule),
-    remove(number: number) {
-      const removed = schedule.remove(number);
-      dropped.onRemoved(removed.command);
-      return removed;
-    },
-    add(scheduled: ScheduledCommand): void {
-      sink.lastNumber += 1;
-      // As at a replica, a time that has passed becomes the next millisecond.
-      schedule.add({ ...scheduled, at: Math.max(scheduled.at, now() + 1) }, sink.lastNumber);
-    },
-  };
-  return sink;
 }
 
 /** A service calls `check` before it commits a command, so a check that throws undoes the command. */
@@ -422,6 +442,8 @@ function withCheck(inner: Invocation, check: () => void): Invocation {
     schedule: (at, command) => inner.schedule(at, command),
     cancel: (number, isOwnOnly) => cancelThrough(inner, number, isOwnOnly),
     send: (message) => sendThrough(inner, message),
+    listFailures: (...given) => withFailures(inner).listFailures(...given),
+    settleFailure: (...given) => withFailures(inner).settleFailure(...given),
     takeAttachment: (reference) => withAttachments(inner).takeAttachment(reference),
     eraseAttachment: (id) => withAttachments(inner).eraseAttachment(id),
     check() {

@@ -10,7 +10,9 @@ import { removeMentioned } from "./mentioned-ids.ts";
 import { type Asked, takeRows } from "./rows.ts";
 
 /** The parts of a replica that the search reads. */
-type Searched = Pick<Activity, "attachments" | "schedule" | "names"> & { readonly state: PagedState };
+type Searched = Pick<Activity, "attachments" | "schedule" | "failures" | "names"> & {
+  readonly state: PagedState;
+};
 
 /** The search works for so long, and then leaves the thread to the replica for as long. */
 const TURN_MILLIS = 5;
@@ -53,10 +55,14 @@ export async function attachmentRows(
 
 /** Reads the state once for each batch of the journal's attachments. Yields nothing for a step without a result. */
 function* search(
-  { state, schedule }: Searched,
+  { state, schedule, failures }: Searched,
   table: AttachmentTable,
   after: number,
 ): Generator<AttachmentRecord | undefined> {
+  function* commands(): Iterable<Uint8Array> {
+    yield* schedule?.commands() ?? [];
+    yield* failures?.commands() ?? [];
+  }
   const { changes } = table;
   const sought = new Set<string>();
   for (let change = after + 1; change <= changes; change += 1) {
@@ -65,7 +71,7 @@ function* search(
     yield;
     const isBatchEnd = change === changes || sought.size === DATA_LIMITS.soughtAttachments;
     if (!isBatchEnd || sought.size === 0) continue;
-    yield* removeMentioned(sought, state, () => schedule?.commands() ?? []);
+    yield* removeMentioned(sought, state, commands);
     for (const id of sought) yield table.get(toDigest(fromHex(id)));
     sought.clear();
   }

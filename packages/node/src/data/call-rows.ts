@@ -1,11 +1,13 @@
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import type { ExecutedParts } from "@destiny/core/replica/reads/state-queries";
 import { decodeEvent } from "@destiny/core/replica/state/events/event-questions";
-import { ID_PREFIX } from "@destiny/core/service/calling/scheduled-ids";
 import { callIdOf } from "@destiny/core/service/interface/call-id";
+import { decodeFailure, type Failure, numberOfFailure } from "@destiny/core/service/interface/failures";
+import { ID_PREFIX } from "@destiny/core/service/interface/scheduled-id";
 import { decodeJson, type Json } from "@destiny/core/service/values/canonical-json";
 import { readFailure } from "@destiny/core/service/values/failure-details";
 import { OutcomeCode } from "@destiny/core/wire/clients/reply";
+import { SERVICE_CALLER } from "@destiny/core/wire/clients/service-caller";
 import { toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { describeError } from "@destiny/runtime/determinism/output/error-description";
@@ -80,6 +82,12 @@ export function scheduledRows({ schedule, names }: Activity, { after, limit }: A
   );
 }
 
+/** Lists the failures of all callers. */
+export function failureRows({ failures }: Activity, { after, limit }: Asked): Rows<Failure> {
+  const page = failures?.page({ after: numberOfFailure(after) ?? 0 }, limit);
+  return { rows: page?.failures.map(decodeFailure) ?? [], next: page?.next ?? undefined };
+}
+
 /** Lists the kept events of all readers, the newest first. */
 export function eventRows({ events }: Activity, asked: Asked): Rows<EventRow> {
   const numbers = numbersIn(events.expired + 1, events.count, { ...asked, reverse: !asked.reverse });
@@ -131,6 +139,7 @@ export function callerOf(
   { caller, user }: Pick<RecentCall["occasion"], "caller" | "user">,
   names: Activity["names"],
 ): Pick<Invoked, "caller" | "callerName" | "user" | "roles"> {
+  if (caller === SERVICE_CALLER) return { caller: toHex(caller), callerName: "the service" };
   if (user === undefined) return { caller: toHex(caller), callerName: names?.[toHex(caller)] };
   return { caller: toHex(caller), callerName: user.organisation, user: user.user, roles: user.roles };
 }

@@ -1,12 +1,21 @@
 // What `destiny data` and the live page ask a replica, and its answers. The page imports this file.
 
+import type { Failure } from "@destiny/core/service/interface/failures";
 import type { Json } from "@destiny/core/service/values/canonical-json";
 import type { CallUsage } from "@destiny/core/service/values/work";
 import type { FunctionTotals } from "@destiny/runtime/determinism/output/function-statistics";
 import type { LiveQueryReport } from "../observability/live-query-report.ts";
 
 /** The lists that an operator can ask for. */
-export const DATA_VIEWS = ["state", "calls", "functions", "scheduled", "events", "attachments"] as const;
+export const DATA_VIEWS = [
+  "state",
+  "calls",
+  "functions",
+  "scheduled",
+  "failures",
+  "events",
+  "attachments",
+] as const;
 
 /** Limits on one answer. */
 export const DATA_LIMITS = {
@@ -138,7 +147,7 @@ export interface DataSummary {
     readonly size: number;
     readonly indexes: readonly string[];
   }[];
-  readonly counts: Readonly<Record<"calls" | "failed" | "scheduled" | "events", number>>;
+  readonly counts: Readonly<Record<"calls" | "failed" | "scheduled" | "failures" | "events", number>>;
 }
 
 /** A page of the list that was asked for, or the reason why there is none. */
@@ -147,6 +156,7 @@ export type DataList =
   | ({ readonly view: "calls"; readonly functions?: readonly FunctionRow[] | undefined } & Rows<CallRow>)
   | ({ readonly view: "functions" } & Rows<FunctionRow>)
   | ({ readonly view: "scheduled" } & Rows<ScheduledRow>)
+  | ({ readonly view: "failures" } & Rows<Failure>)
   | ({ readonly view: "events" } & Rows<EventRow>)
   | ({ readonly view: "attachments" } & Rows<AttachmentRow>)
   | { readonly view: "error"; readonly error: string };
@@ -162,6 +172,7 @@ export function emptyText({ view, prefix, failed, after, id }: DataQuestion): st
   if (id !== undefined)
     return "None of this replica's latest calls has this id. Search the replicas' logs for it.";
   if (view === "attachments") return "The service refers to every attachment that it keeps.";
+  if (view === "failures") return "No failure waits to be repeated or dismissed.";
   if (view === "functions") return "No function has run since this replica or its epoch started.";
   if (view === "calls") return `No call has ${failed ? "failed" : "run"} since this replica started.`;
   return view === "events" ? "No command has emitted an event yet." : "No command is scheduled.";

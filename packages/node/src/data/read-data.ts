@@ -6,7 +6,7 @@ import { PagedMap } from "@destiny/core/service/storage/paged-map";
 import { runGuarded } from "@destiny/runtime/determinism/guard/guarded-invocation";
 import { observed } from "@destiny/runtime/determinism/output/function-observer";
 import { attachmentRows } from "./attachment-rows.ts";
-import { type Activity, callRows, eventRows, functionRows, scheduledRows } from "./call-rows.ts";
+import { type Activity, callRows, eventRows, failureRows, functionRows, scheduledRows } from "./call-rows.ts";
 import { collectionRows } from "./collection-rows.ts";
 import {
   DATA_LIMITS,
@@ -92,6 +92,7 @@ function listOf(source: DataSource, asked: Asked): Exclude<DataList, { view: "er
   }
   if (view === "functions") return { view, ...functionRows(source, asked) };
   if (view === "scheduled") return { view, ...scheduledRows(source, asked) };
+  if (view === "failures") return { view, ...failureRows(source, asked) };
   if (view === "events") return { view, ...eventRows(source, asked) };
   return { view: "state", ...stateRows(source, asked) };
 }
@@ -116,7 +117,16 @@ function rowsIn(view: StateView | undefined, asked: Asked): Rows<EntryRow> {
   return view.form === "collections" ? collectionRows(view.collections, asked) : valueRows(view.value, asked);
 }
 
-function summaryOf({ replica, slot, service, state, calls, schedule, events }: DataSource): DataSummary {
+function summaryOf({
+  replica,
+  slot,
+  service,
+  state,
+  calls,
+  schedule,
+  failures,
+  events,
+}: DataSource): DataSummary {
   const view = state.background && state.view?.();
   const views = view?.form === "collections" ? [...view.collections] : [];
   const kept = calls?.list() ?? [];
@@ -134,6 +144,7 @@ function summaryOf({ replica, slot, service, state, calls, schedule, events }: D
       calls: kept.length,
       failed: kept.filter(({ outcome }) => !outcome.ok).length,
       scheduled: schedule?.size ?? 0,
+      failures: failures?.size ?? 0,
       events: events.count - events.expired,
     },
   };

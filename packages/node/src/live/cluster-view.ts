@@ -2,6 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
 import { attachmentWarningsOf } from "./attachment-warnings.ts";
+import { backgroundRemarksOf, failureRemarksOf } from "./background-remarks.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
 import { disagreementRemarksOf, NO_QUORUM_REMEDY, stoppedBeyondQuorum } from "./disagreement-remarks.ts";
 import { divergences } from "./divergences.ts";
@@ -249,6 +250,8 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
   const hindered = replicas.filter(({ condition }) => condition === "recovering" || condition === "blocked");
   return [
     progressRemark(sight),
+    ...failureRemarksOf(statuses).map(noticeRemark),
+    ...backgroundRemarksOf(statuses).map(noticeRemark),
     ...hindered.map(({ member, state }) =>
       noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),
     ),

@@ -83,6 +83,16 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ["deferred_requests", "Requests that wait for the agreed time", ({ time }) => time.deferred],
   ["scheduled_commands", "Scheduled commands that have not run", ({ time }) => time.scheduled],
   [
+    "open_failures",
+    "Scheduled and recurring commands, parts of jobs and answers that have failed, and are not yet repeated or dismissed",
+    ({ background }) => background?.failureCount ?? 0,
+  ],
+  [
+    "held_commands",
+    "Scheduled and recurring commands that were tried, and wait for room or for an index or conversion",
+    ({ background }) => background?.held.count ?? 0,
+  ],
+  [
     "clocks_disagree",
     "1 while commands wait because too few clocks of replicas lie within the tolerance",
     ({ time }) => Number(time.clocksDisagree),

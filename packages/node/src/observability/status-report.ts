@@ -4,6 +4,7 @@ import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { TransferProgress } from "@destiny/core/replica/checkpoints/transfer/state-transfer";
 import type { TimeStatus } from "@destiny/core/replica/clock/clock-reader";
 import type { QuotaStatus } from "@destiny/core/replica/state/quota/quota-status";
+import type { BackgroundStatus } from "@destiny/core/replica/wiring/background-status";
 import type { IssuerUsage } from "@destiny/core/replica/wiring/replica-status";
 import type { CollectionProgress } from "@destiny/core/service/interface/background-work";
 import type { CacheUsage } from "@destiny/core/state-tree/hot-nodes";
@@ -153,6 +154,8 @@ export interface StatusReport
   readonly time?: TimeStatus;
   /** The collections whose conversions or indexes are unfinished. */
   readonly conversions: readonly ConversionReport[];
+  /** Failures, and the work that runs while no client waits. Absent up to version 0.9.0. */
+  readonly background?: BackgroundStatus | undefined;
   /** Present while the data moves into the form of a raised feature level. */
   readonly move?: MoveProgress | undefined;
   /** The size of the state and its limits. */
@@ -245,6 +248,7 @@ export function statusReport(
     disk: status.disk ?? null,
     attachments: status.attachments,
     conversions: (core.conversions ?? []).map(({ failures: _, ...counts }) => counts),
+    background: core.background,
     move: core.move,
     instances,
     refused: Object.fromEntries(misbehaviour),

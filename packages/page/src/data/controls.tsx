@@ -7,6 +7,7 @@ const TITLES = {
   calls: "Calls",
   functions: "Functions",
   scheduled: "Scheduled",
+  failures: "Failures",
   events: "Events",
 } as const;
 
@@ -43,7 +44,7 @@ export function Filters({ summary, question, ask }: ControlProps): JSX.Element |
   const { view, path = [], index, prefix = "" } = question;
   const change = (part: Partial<DataQuestion>): void => ask({ ...question, ...part });
   const indexes = summary.collections.find(({ name }) => name === path[0])?.indexes ?? [];
-  if (view === "scheduled" || view === "functions") return null;
+  if (view === "scheduled" || view === "failures" || view === "functions") return null;
   return (
     <div class="bar filters">
       {view === "state" && <Places summary={summary} question={question} ask={ask} />}

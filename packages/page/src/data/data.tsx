@@ -4,7 +4,7 @@ import { useEffect, useState } from "preact/hooks";
 import { fetchData, key } from "../server.ts";
 import { Check, Filters, Tabs } from "./controls.tsx";
 import { Entries } from "./entries.tsx";
-import { Calls, EarlierEvents, Functions, Scheduled } from "./lists.tsx";
+import { Calls, EarlierEvents, Failures, Functions, Scheduled } from "./lists.tsx";
 
 const PERIOD_MILLIS = 1_000;
 const PERIOD_MILLIS_MAX = 5_000;
@@ -87,6 +87,7 @@ function List({ question, report, ask }: ListProps): JSX.Element | null {
   if (report.view === "calls") return <Calls rows={report.rows} />;
   if (report.view === "functions") return <Functions rows={report.rows} />;
   if (report.view === "scheduled") return <Scheduled rows={report.rows} />;
+  if (report.view === "failures") return <Failures rows={report.rows} />;
   if (report.view === "events") return <EarlierEvents rows={report.rows} />;
   if (report.view !== "state") return null;
   const open = (member: string): void => ask({ view: "state", path: [...(question.path ?? []), member] });

@@ -1,3 +1,4 @@
+import type { Failure } from "@destiny/core/service/interface/failures";
 import type {
   CallRow,
   EventRow,
@@ -69,6 +70,23 @@ function LiveQueries({ rows }: Rows<FunctionRow>): JSX.Element | null {
 export function Scheduled({ rows }: Rows<ScheduledRow>): JSX.Element {
   const shown = rows.map((row) => ({ key: row.id, cells: cellsOf(row, row.id) }));
   return <Table headings={["Command", "Due", "Caller", "Argument"]} rows={shown} />;
+}
+
+/** The work that has failed while no client waited. */
+export function Failures({ rows }: Rows<Failure>): JSX.Element {
+  const shown = rows.map(({ id, kind, user, callerName, error, attempts, isRepeating, ...call }) => ({
+    key: id,
+    cells: [
+      ...cellsOf(
+        { ...call, user: user ?? undefined, callerName: callerName === call.caller ? undefined : callerName },
+        `${kind}, ${id}`,
+      ),
+      <pre key="error" class="bad">
+        {visible(error)} <small>{`attempt ${attempts}${isRepeating ? ", about to run again" : ""}`}</small>
+      </pre>,
+    ],
+  }));
+  return <Table headings={["Work", "Due", "Caller", "Argument", "Error"]} rows={shown} />;
 }
 
 /** The events that the replica keeps, with those who may read them. */

@@ -8,9 +8,13 @@ import { type EpochTerms, parametersOf } from "../program/epoch-terms.ts";
 import { flawOfConversions } from "./left-over.ts";
 import { missingRoles } from "./missing-roles.ts";
 import { flawsOfSealed } from "./sealed-changes.ts";
+import { unknownTimeZones } from "./unknown-time-zones.ts";
 
 /** Each rule gives a sentence for each flaw of a definition, with the step that removes the flaw. */
-const DEFINITION_RULES: readonly ((version: ServiceVersion) => readonly string[])[] = [missingRoles];
+const DEFINITION_RULES: readonly ((version: ServiceVersion) => readonly string[])[] = [
+  missingRoles,
+  unknownTimeZones,
+];
 
 /**
  * Why the last version of `line` may not come into force; null if it may. For an upgrade or an edit, `line` begins with

@@ -80,6 +80,7 @@ export function guardService(
           inScope("guarded service", () => service.mayReadEvents?.(client, filter) === true),
         ),
     }),
+    ...(service.recurring !== undefined && { recurring: service.recurring }),
     state: withUnguardedStore(service.state, allowSecondRun),
     apply: guarded("apply"),
     query: guarded("query"),

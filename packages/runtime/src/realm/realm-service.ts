@@ -36,6 +36,7 @@ export class RealmService implements Service {
   readonly id: ServiceId;
   readonly allow: Service["allow"];
   readonly rules: Service["rules"];
+  readonly recurring: Service["recurring"];
   readonly state: PagedState;
   readonly contract: Contract;
   /** How many checkpoints the replica has taken or continued from. */
@@ -64,6 +65,7 @@ export class RealmService implements Service {
     this.id = { ...present(this.#inner.id, "the id of a defined service") };
     this.allow = this.#inner.allow;
     this.rules = this.#inner.rules;
+    this.recurring = this.#inner.recurring;
     this.contract = present(this.#versionIn(this.#used).contract, "the contract of a defined service");
     this.#stale = { ordered: new StaleQueries(this.contract), local: new StaleQueries(this.contract) };
     this.state = this.#wrapState(this.#inner.state);

@@ -40,7 +40,7 @@ const LISTS_BY_OPTION = {
 export function dataCommand(): Command {
   return new Command("data")
     .description(
-      "show a running replica's state, latest calls, functions' costs, scheduled commands, events or unreferenced attachments",
+      "show a running replica's state, latest calls, functions' costs, scheduled commands, failures, events or unreferenced attachments",
     )
     .addArgument(new Argument("[list]", "what to show").choices(DATA_VIEWS).default("state"))
     .argument("[path...]", "in the state: nested members, or a collection and a key, or a key of the store")

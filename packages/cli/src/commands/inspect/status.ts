@@ -5,6 +5,8 @@ import { historyOf } from "@destiny/node/genesis/history-readers";
 import { ownersIn } from "@destiny/node/genesis/key-list";
 import { readGenesis } from "@destiny/node/genesis/read-genesis";
 import { attachmentWarningsOf } from "@destiny/node/live/attachment-warnings";
+import { backgroundRemarksOf, failureRemarksOf } from "@destiny/node/live/background-remarks";
+import { backgroundTablesOf } from "@destiny/node/live/background-tables";
 import { type ClusterView, failuresOf } from "@destiny/node/live/cluster-view";
 import { conversionRemarksOf } from "@destiny/node/live/conversion-remarks";
 import { disagreementRemarksOf } from "@destiny/node/live/disagreement-remarks";
@@ -52,7 +54,8 @@ Examples:
   destiny status --dir cluster --all       with all tables
   destiny status --connect client.json     needs no key; asks the client ports and the status ports
 
-The first line says whether commands execute, and how many more replicas may fail. Whatever needs attention follows: a
+The first line names the scheduled commands and other background work that has failed, if there is any. The next says
+whether commands execute, and how many more replicas may fail. Whatever needs attention follows: a
 pending change with who is not ready and why, machines that join or leave, the move of the data after a raise,
 conversions and indexes with their failed entries, links and processors at their limits, and warnings about clocks, the
 quota, the disks, and a history that the replicas drop while no follower saves it.
@@ -190,7 +193,9 @@ function textOf(found: PresentEpoch, view: ClusterView, trust: TrustFacts, optio
   const { genesis } = found;
   const limits = options.all || options.links ? [] : limitWarningsOf(presentReportsOf(found));
   const news = [
+    ...failureRemarksOf(presentReportsOf(found)),
     verdictOf(found, view),
+    ...backgroundRemarksOf(presentReportsOf(found)),
     ...trustWarningsOf(trust),
     ...changeLinesOf(found),
     ...limits,
@@ -264,6 +269,7 @@ function tablesOf(found: PresentEpoch, { all, links }: StatusOptions): string[] 
     all ? instanceTable(present.filter(({ role }) => role !== "fetching")) : "",
     all || links ? linkTable(present, links === true) : "",
     all || isErasing ? storageTable(present) : "",
+    ...backgroundTablesOf(present).map(({ headings, rows }) => formatTable(headings, rows)),
     liveQueryTable(present),
     ownerTable(present, found.genesis),
     issuerTable(found),

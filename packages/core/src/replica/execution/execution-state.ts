@@ -2,6 +2,7 @@ import type { Effect } from "../../effects/effects.ts";
 import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import { type Rules, rulesOf } from "../../kernel/rules.ts";
+import type { FindTimeZone } from "../../kernel/time-zones.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { BackgroundWork } from "../../service/interface/background-work.ts";
 import type { PendingCommands } from "../../service/interface/pending-commands.ts";
@@ -30,6 +31,7 @@ import type { DirectPart } from "../state/tree/tree-parts.ts";
 import { UserRunner } from "../state/users/user-runner.ts";
 import { UserTable } from "../state/users/user-table.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
+import { FailureRunner } from "./failure-runner.ts";
 import { KeyedRunner } from "./keyed-runner.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
@@ -79,6 +81,8 @@ export interface ExecutionStateOptions
   readonly keptBytesMax?: number | undefined;
   /** Lowers the share of the room for idempotency keys in the same way. */
   readonly keyShareBytes?: number | undefined;
+  /** The pinned rules of time zones. A service with recurring commands needs them. */
+  readonly findTimeZone?: FindTimeZone | undefined;
   /** The driver's sources of certified reads. */
   readonly readSources?: readonly ReadSource[] | undefined;
   /** Emits the effects that follow when a replica's new trusted subsystem is admitted. */
@@ -165,7 +169,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     traits,
     unfinished,
     callerOf,
+    clientPolicy: options.clientPolicy,
   });
+  time.commands.serve(service, options.findTimeZone);
   const { users, userRunner } = userPartsOf(options, clients, time);
   const sources = readSourcesOf(options, { events, unfinished, users, traits }, () => quota);
   const attachments = attachmentTableOf(options, epoch, time);
@@ -221,6 +227,8 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     attachments,
     messages,
     schedule,
+    failures: schedule.failures,
+    failureRunner: new FailureRunner(schedule.failures, administrators),
     keyed: new KeyedRunner(keys, time, { hash, traits, clientPolicy, rules: rulesOf(options.parameters) }),
     get partitioned() {
       return isPartitioned();

@@ -20,6 +20,7 @@ import { LIMITS } from "../../wire/limits.ts";
 import type { UserRunner } from "../state/users/user-runner.ts";
 import type { UserTable } from "../state/users/user-table.ts";
 import { AttachmentRunner, isAboutUpload } from "./attachment-runner.ts";
+import type { FailureRunner } from "./failure-runner.ts";
 import type { Caller } from "./invocation/caller-reads.ts";
 import { type InvocationOptions, nameOfCaller, type Occasion } from "./invocation/occasion.ts";
 import { RunningInvocation } from "./invocation/running-invocation.ts";
@@ -46,6 +47,7 @@ export interface OperationRunnerOptions extends InvocationOptions {
   /** The runner of queries outside the order has neither `keyed` nor `userRunner`. */
   readonly keyed?: KeyedRunner | undefined;
   readonly userRunner?: UserRunner | undefined;
+  readonly failureRunner?: FailureRunner | undefined;
   /** Absent outside a replica, where no key is certified. */
   readonly users?: UserTable | undefined;
   /**
@@ -175,6 +177,8 @@ export class OperationRunner {
     if ((operation[0] as number) > OperationKind.Query && isKeyed(operation))
       return this.#runKeyed(operation, occasion, index, isBundled);
     if (operation[0] === OperationKind.Users) return this.#runOnUsers(operation, occasion);
+    if (operation[0] === OperationKind.Failures)
+      return this.#options.failureRunner?.run(operation, occasion.key, this.work) ?? MALFORMED;
     if (isAboutUpload(operation)) return this.#runOnUploads(operation, occasion);
     this.#invocation.begin(occasion, index, isBundled);
     if (operation[0] === OperationKind.Cursor) return this.#callForCursor(operation.subarray(1), occasion);

@@ -44,6 +44,7 @@ export function roundTasks<Entry extends Delivered>(
     dataMove(parts),
     conversions(parts),
     commandSteps(parts),
+    recurringCommands(parts),
     scheduledCommands(parts),
     deferredRequests(parts, requests),
     workTurns(parts, requests),
@@ -135,6 +136,18 @@ function commandSteps(parts: TaskParts): RoundTask<Delivered> {
       parts.quota.sequences?.begin();
       if (runSteps(parts, delivery)) onStep();
     },
+  };
+}
+
+/** Gets a time for the series that a new cluster or a new version begins, changes or ends. */
+function recurringCommands({ time }: TaskParts): RoundTask<unknown> {
+  const { recurring } = time.commands;
+  return {
+    hasWork: () => recurring.isOutdated,
+    due: () => 0,
+    needsClocks: () => true,
+    after: Ending.RoundWithTime,
+    step: () => recurring.follow(time.now),
   };
 }
 

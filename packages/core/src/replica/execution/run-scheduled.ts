@@ -1,10 +1,9 @@
 import { present } from "../../kernel/invariant.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
-import { type Outcome, OutcomeCode } from "../../wire/clients/reply.ts";
+import type { Outcome } from "../../wire/clients/reply.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
-import { QUOTA_LIMITS } from "../state/quota/quota-limits.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
 import { type ScheduledCommand, scheduledBytesOf } from "./invocation/schedule-changes.ts";
 import type { OperationRunner, OperationRunnerOptions } from "./operation-runner.ts";
@@ -77,6 +76,8 @@ export function runDueCommands(parts: ScheduledParts, delivery: Delivery): numbe
   const { commands, deferred } = parts.time;
   const { pending, budgets } = commands;
   let count = 0;
+  // A run of an earlier version's series must not reach this version before the series are brought up to date.
+  if (commands.hasDue) commands.recurring.follow(parts.time.now);
   while (pending !== null && commands.hasDue && hasRoom(parts, count)) {
     const first = present(pending.order.first, "a due command");
     const account = accountOfQueue(first.queue);
@@ -101,6 +102,8 @@ export function runDueCommands(parts: ScheduledParts, delivery: Delivery): numbe
 export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void {
   const { time, turns, operations, quota } = parts;
   const { order } = present(time.commands.pending, "the schedule must exist");
+  if ([...order.behind].some((queue) => order.dueIn(queue, time.now)))
+    time.commands.recurring.follow(time.now);
   operations.work.units = 0;
   quota.sequences?.begin();
   let count = 0;
@@ -131,7 +134,7 @@ function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: D
     caller: scheduled.caller,
     origin,
     isScheduled: true,
-    scheduledBytes: scheduledBytesOf(scheduled),
+    scheduledBytes: time.commands.freesRoom(scheduled.number) ? scheduledBytesOf(scheduled) : undefined,
     seq,
     entry,
     time: time.now,
@@ -148,10 +151,5 @@ function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: D
   const debt = Math.max(charged - before, budgets?.isUsedUp(place) ? QUEUE_LIMITS.commandMin : 0);
   if (debt > 0) turns.addDebt(scheduled.caller, debt);
   budgets?.spend(place, units - before);
-  if (outcome?.ok !== false) return;
-  if (outcome.code === OutcomeCode.QuotaExceeded)
-    return time.commands.postpone(scheduled, QUOTA_LIMITS.retryMillis);
-  const retryMillis = operations.traits.retryMillisOf(outcome);
-  if (retryMillis === undefined) onScheduledFailure?.(scheduled, outcome);
-  else time.commands.postpone(scheduled, retryMillis);
+  if (outcome !== null && time.commands.end(scheduled, outcome)) onScheduledFailure?.(scheduled, outcome);
 }

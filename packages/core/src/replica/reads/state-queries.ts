@@ -15,6 +15,7 @@ import type { DownloadRefusal } from "../execution/attachment-runner.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { OperationRunner, type OperationRunnerOptions } from "../execution/operation-runner.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
+import type { FailureTable } from "../state/failures/failure-table.ts";
 import { LiveFeeds } from "./live/live-feeds.ts";
 import { SharedResults } from "./live/shared-results.ts";
 import type { WatcherCount } from "./live/watcher-counts.ts";
@@ -51,6 +52,7 @@ export interface ExecutedParts {
   readonly slot: number;
   readonly events: Pick<ExecutionState["events"], "count" | "expired" | "read">;
   readonly schedule: Pick<Schedule, "size" | "following" | "commands"> | null;
+  readonly failures?: Pick<FailureTable, "size" | "page" | "commands">;
   readonly attachments: ExecutionState["attachments"];
   readonly watched?: readonly WatcherCount[];
 }
@@ -101,6 +103,7 @@ export class StateQueries {
       users: state.users,
       attachments: state.attachments,
       messages: state.messages,
+      failures: state.time.commands.failures,
     });
     this.results = new SharedResults({ ...options, runner: this.#runner });
     this.unanimous = this.#createUnanimous();
@@ -210,8 +213,8 @@ export class StateQueries {
   get executedParts(): ExecutedParts | null {
     if (!this.hasReached(START)) return null;
     const { events, time, attachments } = this.#options.state;
-    const schedule = time.commands.pending;
-    return { slot: this.#finishedSlot, events, schedule, attachments, watched: this.live.counts };
+    const { pending: schedule, failures } = time.commands;
+    return { slot: this.#finishedSlot, events, schedule, failures, attachments, watched: this.live.counts };
   }
 
   open(query: StateQuery): void {

@@ -15,6 +15,7 @@ import type { KeyUsage } from "../state/idempotency/key-table.ts";
 import type { QuotaStatus } from "../state/quota/quota-status.ts";
 import type { StateSizes } from "../state/quota/state-sizes.ts";
 import type { UserTable } from "../state/users/user-table.ts";
+import { type BackgroundStatus, backgroundStatusOf } from "./background-status.ts";
 
 /** A replica's state, for operators and metrics. */
 export interface ReplicaStatus {
@@ -52,6 +53,8 @@ export interface ReplicaStatus {
    * The collections whose conversions or indexes are unfinished; undefined for a service without collections.
    */
   readonly conversions?: readonly CollectionProgress[] | undefined;
+  /** Absent at a machine that only fetches the state. */
+  readonly background?: BackgroundStatus | undefined;
   /** Present while the data moves into the form of a raised feature level. */
   readonly move?: MoveProgress | undefined;
   readonly quota?: QuotaStatus | undefined;
@@ -84,6 +87,7 @@ export function statusOfState(
   | "configuration"
   | "admittedWith"
   | "conversions"
+  | "background"
   | "move"
   | "idempotency"
   | "quota"
@@ -101,6 +105,7 @@ export function statusOfState(
     importing: state.traits.isImporting?.() === true,
     issuers: issuerUsageOf(state.users),
     conversions: state.background()?.progress(),
+    background: backgroundStatusOf(state),
     move: moveProgressOf(state.quota.sizes),
   };
 }

@@ -2,7 +2,9 @@ import { present } from "../../kernel/invariant.ts";
 import { toHex } from "../../wire/hex.ts";
 import { isWellFormed } from "../../wire/utf8.ts";
 import { readersOf } from "../interface/event-readers.ts";
+import type { FailureAction } from "../interface/failures.ts";
 import type { Invocation } from "../interface/invocation.ts";
+import { ID_PREFIX } from "../interface/scheduled-id.ts";
 import { tagOfVersion, withOldestReader, withVersion } from "../interface/version-tag.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
 import type { CheckedData } from "../values/checked-data.ts";
@@ -19,10 +21,11 @@ import { eraseReference } from "./attachment.ts";
 import type { Channel } from "./channel-types.ts";
 import { Sendings } from "./channels.ts";
 import type { FunctionParts } from "./checked-function.ts";
-import type { CallingUser, NamedCommandContext, RisingId } from "./context.ts";
+import type { CallingUser, FailureSettling, NamedCommandContext, RisingId } from "./context.ts";
+import { listFailures, settleFailure } from "./failure-calls.ts";
 import { risingIdOf } from "./rising-id.ts";
 import { requireRole } from "./roles.ts";
-import { Cancellations, ID_PREFIX } from "./scheduled-ids.ts";
+import { Cancellations } from "./scheduled-ids.ts";
 import { notedOutput } from "./unchecked-labels.ts";
 
 /**
@@ -67,7 +70,7 @@ let invocationOf: (context: CallContext, member: string) => Invocation;
  * a function reads are computed, and so that the context can be destructured. The texts of errors become part
  * of replies, so changing one needs a new feature level.
  */
-export class CallContext implements NamedCommandContext, RisingId, CallingUser {
+export class CallContext implements NamedCommandContext, RisingId, CallingUser, FailureSettling {
   readonly #invocation: Invocation | undefined;
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
@@ -184,6 +187,18 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
     };
   }
 
+  get failures(): FailureSettling["failures"] {
+    return (options) => listFailures(options, this.#invocationFor("failures"));
+  }
+
+  get repeatFailure(): (id: unknown) => boolean {
+    return (id) => this.#settle("repeat", id);
+  }
+
+  get dismissFailure(): (id: unknown) => boolean {
+    return (id) => this.#settle("dismiss", id);
+  }
+
   get user(): string | undefined {
     return this.#invocationFor("user").user?.user;
   }
@@ -199,6 +214,12 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser {
     const { now } = this;
     this.#risingId ??= risingIdOf(now, this.#invocationFor("risingId").id());
     return this.#risingId;
+  }
+
+  #settle(action: FailureAction, id: unknown): boolean {
+    const invocation = this.#invocationFor(`${action}Failure`);
+    this.#declarationsFor(`${action}Failure`);
+    return settleFailure(action, id, invocation);
   }
 
   #invocationFor(member: string): Invocation {

@@ -3,6 +3,8 @@ import type { SendingIn } from "./channel-types.ts";
 import type {
   CallingUser,
   Erasure,
+  FailureListing,
+  FailureSettling,
   NamedCaller,
   NamedCommandContext,
   QueryContext,
@@ -17,12 +19,16 @@ import type { AnyEvents } from "./event-kinds.ts";
 export type DefinedContext<Events, Names, Erases = false, Role = string> = TypedScheduling &
   CallingUser<Role> &
   RisingId &
+  FailureSettling &
   Pick<Erasure, true extends Erases ? keyof Erasure : never> &
   SendingIn<Erases> &
   NamedCommandContext<Events, Names>;
 
 /** The context that a definition gives its queries. */
-export type DefinedQueryContext<Role = string> = QueryContext & NamedCaller & CallingUser<Role>;
+export type DefinedQueryContext<Role = string> = QueryContext &
+  NamedCaller &
+  CallingUser<Role> &
+  FailureListing;
 
 /** TypeScript cannot infer a command's argument while it infers the other commands, so a call names the service. */
 interface TypedScheduling {

@@ -1,4 +1,5 @@
 import type { Attachment } from "../../wire/attachments.ts";
+import type { FailureOptions, FailurePage } from "../interface/failures.ts";
 import type { RoleReader } from "../interface/invocation.ts";
 import type { Json, JsonInput } from "../values/canonical-json.ts";
 import type { AnyEvents } from "./event-kinds.ts";
@@ -50,6 +51,26 @@ export interface RisingId {
    * entries with such keys are stored side by side. Reads the time, as `now` does.
    */
   readonly risingId: string;
+}
+
+/** A part of the third parameter of every command and query. */
+export interface FailureListing {
+  /**
+   * One page of the work that has failed for the caller's organisation while no client waited. A command sees the
+   * failures as they were when it began.
+   */
+  failures(options?: FailureOptions): FailurePage;
+}
+
+/** A part of the third parameter of a command. Its changes take effect only if the command returns. */
+export interface FailureSettling extends FailureListing {
+  /**
+   * Runs failed work again, soon after this command and with its first caller. The failure ends if the work succeeds.
+   * Returns false if the failure has ended already. Throws for another organisation's, unless `anyCaller` is given.
+   */
+  repeatFailure(id: string | { readonly id: string; readonly anyCaller: true }): boolean;
+  /** Gives failed work up. Returns and throws as `repeatFailure`. */
+  dismissFailure(id: string | { readonly id: string; readonly anyCaller: true }): boolean;
 }
 
 /** A part of the third parameter of a command, if its service has the member `attachments`. */

@@ -1,3 +1,4 @@
+import { type Level, rulesOf } from "../../kernel/rules.ts";
 import { freezeClass } from "../values/freeze-class.ts";
 import { countSize, functionGuard } from "../values/function-guard.ts";
 import { INSPECT, WHY_NOT_CLONED } from "../values/object-symbols.ts";
@@ -11,7 +12,9 @@ const ONLY_OF_COMMAND = ["id", "scheduled", "random", "emit", "schedule", "cance
 const OF_QUERY: readonly Member[] = [...OF_CALL, "user", "roles"];
 const OF_COMMAND: readonly Member[] = [...OF_CALL, ...ONLY_OF_COMMAND, "user", "roles"];
 const WITH_ERASE: readonly Member[] = [...OF_COMMAND, "erase"];
-const MEMBERS: ReadonlySet<PropertyKey> = new Set(WITH_ERASE);
+/** Before feature level 10, a context neither lists nor has these members. Calling one names the cause. */
+const OF_FAILURES: readonly Member[] = ["failures", "repeatFailure", "dismissFailure"];
+const MEMBERS: ReadonlySet<PropertyKey> = new Set([...WITH_ERASE, ...OF_FAILURES]);
 
 /** `console.log` looks at a proxy's target. A listed context shows its getters, and reads no time. */
 class Unlisted {
@@ -25,20 +28,27 @@ freezeClass(Unlisted);
  * A context as a plain object with a getter for each member, so that a spread copies the members. Defining
  * getters is slow, and few calls list their context. So a proxy defines them only for those calls.
  */
-export function plainContext(context: CallContext, isCommand: boolean, sends = false): object {
+export function plainContext(context: CallContext, isCommand: boolean, sends = false, level?: Level): object {
   const ofCommand = "erase" in context ? WITH_ERASE : OF_COMMAND;
   const listed = isCommand ? ofCommand : OF_QUERY;
-  return new Proxy(new Unlisted(), new LazyMembers(context, sends ? [...listed, "send"] : listed));
+  return new Proxy(new Unlisted(), new LazyMembers(context, sends ? [...listed, "send"] : listed, level));
 }
 
 class LazyMembers implements ProxyHandler<object> {
   readonly #context: Partial<Record<Member, unknown>>;
-  readonly #listed: readonly Member[];
+  readonly #usual: readonly Member[];
+  readonly #level: Level;
   #isDefined = false;
 
-  constructor(context: CallContext, listed: readonly Member[]) {
+  constructor(context: CallContext, usual: readonly Member[], level: Level) {
     this.#context = context;
-    this.#listed = listed;
+    this.#usual = usual;
+    this.#level = level;
+  }
+
+  get #listed(): readonly Member[] {
+    if (!rulesOf(this.#level).keptFailures) return this.#usual;
+    return [...this.#usual, ...(this.#usual.includes("emit") ? OF_FAILURES : (["failures"] as const))];
   }
 
   get(target: object, key: PropertyKey, receiver: object): unknown {
@@ -50,7 +60,8 @@ class LazyMembers implements ProxyHandler<object> {
   }
 
   has(target: object, key: PropertyKey): boolean {
-    return this.#isMember(key) || key in this.#define(target);
+    const isHidden = OF_FAILURES.includes(key as Member) && !rulesOf(this.#level).keptFailures;
+    return (this.#isMember(key) && !isHidden) || key in this.#define(target);
   }
 
   ownKeys(target: object): (string | symbol)[] {

@@ -1,15 +1,12 @@
 // The ids of scheduled commands. They are no secrets: replicas have none, and queries often show the ids.
+
 import { cancelThrough, type Invocation, isGuarded, takesWaivers } from "../interface/invocation.ts";
+import { ID_PREFIX } from "../interface/scheduled-id.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { decodeJson } from "../values/canonical-json.ts";
 import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 
-/**
- * The id of a scheduled command is this text and the command's number, so that no other text is taken for an
- * id by mistake.
- */
-export const ID_PREFIX = "scheduled-";
 const ID = new RegExp(`^${ID_PREFIX}[1-9]\\d{0,14}$`);
 /** A service may trim a client's text, cut an id out of it, or change its case. */
 const MENTION = new RegExp(`${ID_PREFIX}(\\d+)`, "gi");

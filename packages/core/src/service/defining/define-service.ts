@@ -44,6 +44,7 @@ import { type AccessKeys, attachmentQueries, type NamingAccess } from "./attachm
 import type { AnyDefinition, CollectionsDefinition, Holding, ServiceDefinition } from "./definition.ts";
 import { describeService } from "./describe-service.ts";
 import { type Beginning, parameterAt } from "./founding.ts";
+import { recurringOf } from "./recurring.ts";
 import { TypedService } from "./typed-service.ts";
 
 export type * from "./definition.ts";
@@ -64,6 +65,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   snapshot: true,
   restore: true,
   refusals: true,
+  recurring: true,
   roles: true,
   fromPrevious: true,
   unversioned: true,
@@ -186,6 +188,7 @@ function serviceOf(
     roles: declaredRoles(definition, [...commands, ...queries]),
     attachments: attachmentQueries(definition, commands),
     channels: channelsOf(definition, commands),
+    recurring: recurringOf(definition, commands),
     refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition, form),
     initial: definition.initial,
@@ -200,6 +203,7 @@ function serviceOf(
     contract,
     roles: parts.roles,
     hasChannels: parts.channels !== undefined,
+    recurring: parts.recurring,
     allow,
     rules,
     callLimits: callLimitsOf(definition.limits, allow),

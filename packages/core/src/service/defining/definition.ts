@@ -17,6 +17,7 @@ import type { StandardSchema } from "../values/standard-schema.ts";
 import type { Compatibility, Signatures } from "../versions/from-previous.ts";
 import type { ServiceVersion } from "../versions/versions.ts";
 import type { AttachmentAccess, ErasesWith } from "./attachment-access.ts";
+import type { Recurring } from "./recurring.ts";
 
 /** A version of a service whose functions get this state. */
 export interface Holding<State, Types = unknown> extends ServiceVersion {
@@ -68,6 +69,11 @@ interface CommonDefinition<
   readonly events?: Events;
   /** The roles of users. Each command and query then names its `role`, or says `anyone: true`. */
   readonly roles?: readonly Role[];
+  /**
+   * The internal commands that run by the calendar, such as `{ closeMonth: { cron: "0 2 1 * *", timeZone: "UTC" } }`.
+   * Each gets an `Occurrence` as its argument.
+   */
+  readonly recurring?: NoInfer<Recurring<Commands>>;
   /** Lets clients upload attachments, and says who may download them. */
   readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;
   /** The ways by which commands send messages to the organisations' own systems, with `context.send`. */

@@ -15,11 +15,13 @@ import type { RulesName } from "../interface/rules-name.ts";
 import { countSize } from "../values/function-guard.ts";
 import { SIZE_STEPS } from "../values/work.ts";
 import type { AccessKeys, AttachmentAccess, ErasesWith, NamingAccess } from "./attachment-access.ts";
+import type { Recurring } from "./recurring.ts";
 
 /** Some of a service's commands and queries. */
 export interface ServicePart<Commands = object, Queries = object> {
   readonly commands: Commands;
   readonly queries: Queries;
+  readonly recurring?: object;
   /** Exists only for `schedule<typeof part>(…)`, and is never set. */
   readonly signatureTypes?: { readonly commands: Commands };
 }
@@ -44,6 +46,8 @@ export interface Model<Members, State, Events, Erases, Role> {
       QueriesOver<State, Role> &
       Synchronous<Queries> &
       WithoutAssumedArguments<Queries>;
+    /** As in `defineService`, for this part's commands. */
+    readonly recurring?: NoInfer<Recurring<Commands>>;
   }): ServicePart<Commands, Queries>;
   /**
    * The model's members with the functions of all parts, for `defineService`. Throws a TypeError if two parts
@@ -111,7 +115,7 @@ const MODEL_NAMES = {
   attachments: true,
   channels: true,
 } as const;
-const PART_NAMES = { commands: true, queries: true } as const;
+const PART_NAMES = { commands: true, queries: true, recurring: true } as const;
 
 /**
  * Declares the members of a definition on which the types of its functions depend. Each file then makes a
@@ -148,17 +152,24 @@ export function defineModel(members: object): object {
   return {
     part(functions: Partial<ServicePart>): ServicePart {
       checkOptionNames(functions, PART_NAMES, (message) => new TypeError(`part: ${message}`));
-      return { commands: functions.commands ?? {}, queries: functions.queries ?? {} };
+      return {
+        commands: functions.commands ?? {},
+        queries: functions.queries ?? {},
+        recurring: functions.recurring ?? {},
+      };
     },
     join: (...parts: ServicePart[]) => ({
       ...members,
       commands: joined(parts, "commands"),
       queries: joined(parts, "queries"),
+      ...(parts.some(({ recurring = {} }) => Object.keys(recurring).length > 0) && {
+        recurring: Object.assign({}, ...parts.map(({ recurring }) => recurring)),
+      }),
     }),
   };
 }
 
-function joined(parts: readonly ServicePart[], kind: keyof typeof PART_NAMES): object {
+function joined(parts: readonly ServicePart[], kind: "commands" | "queries"): object {
   const all = new Map<string, unknown>();
   for (const [index, part] of parts.entries()) {
     if (typeof part?.[kind] !== "object")

@@ -45,6 +45,7 @@ export interface ServiceParts<State> extends Declarations {
   readonly refusals: readonly DeclaredRefusal[];
   readonly roles?: readonly string[] | undefined;
   readonly contract: Contract;
+  readonly recurring?: Service["recurring"];
 }
 
 /** A call as a client has sent it, with the function that it names. */
@@ -60,6 +61,7 @@ interface ParsedCall {
 /** The state machine of a service that `defineService` made. */
 export class TypedService<State> implements Service {
   readonly id: ServiceId;
+  readonly recurring: Service["recurring"];
   readonly state: PagedState;
   readonly #heldState: HeldState<State>;
   #parts: ServiceParts<State>;
@@ -72,6 +74,7 @@ export class TypedService<State> implements Service {
 
   constructor(id: ServiceId, parts: ServiceParts<State>) {
     this.id = id;
+    this.recurring = parts.recurring;
     this.#parts = parts;
     this.#declarations = { ...parts, taggedVersion: id.version };
     this.#heldState = this.#provisionalState();
@@ -158,7 +161,7 @@ export class TypedService<State> implements Service {
       setCallRunning(true);
       const given = convertForward(route, args);
       const checked = this.#checkArgument(given, call, { invocation, context, isCommand });
-      const returned = checkResult(run(state, checked, plainContext(context, isCommand, sends)));
+      const returned = checkResult(run(state, checked, plainContext(context, isCommand, sends, invocation)));
       context.checkSent();
       refuseUnchecked(route.name, this.#heldState);
       const result = resultSchema ? applyResultSchema(resultSchema, returned, route.name) : returned;

@@ -3,6 +3,7 @@ import { rulesOf } from "../../kernel/rules.ts";
 import type { Attachment } from "../../wire/attachments.ts";
 import type { User } from "../../wire/clients/user-id.ts";
 import type { WorkMeter } from "../values/work.ts";
+import type { EncodedFailure, FailureAction, FailureFilter, FailurePage } from "./failures.ts";
 
 /** The users who have this role: those of one organisation, or without it those of all. */
 export interface RoleReader {
@@ -150,6 +151,13 @@ export interface Invocation {
   cancel?(number: number, isOwnOnly?: boolean): boolean | null;
   /** Sends a message, if the command returns. Reads the time. Throws in a query, and if a limit is exceeded. */
   send?(message: OutgoingMessage): SendingResult;
+  /** Lists the failures of the caller's organisation, or of all callers, as they were before the operation. */
+  listFailures?(filter: FailureFilter, isOfAnyCaller: boolean): FailurePage<EncodedFailure>;
+  /**
+   * Repeats or dismisses a failure if the command returns, and says whether there is one with this number. The result
+   * is null for another organisation's failure, unless `isOfAnyCaller` is set. Throws in a query.
+   */
+  settleFailure?(action: FailureAction, number: number, isOfAnyCaller: boolean): boolean | null;
   /**
    * Keeps an available upload of the caller until it is erased, if the command returns. Returns null, or why the
    * reference is refused. Throws in a query.
@@ -214,6 +222,16 @@ export function withAttachments(
   if (invocation.takeAttachment && invocation.eraseAttachment) return invocation as Required<Invocation>;
   throw new Error(
     "a service that wraps another must pass on takeAttachment and eraseAttachment of its invocation",
+  );
+}
+
+/** The methods for failures. Throws as {@link cancelThrough}. */
+export function withFailures(
+  invocation: Invocation,
+): Required<Pick<Invocation, "listFailures" | "settleFailure">> {
+  if (invocation.listFailures && invocation.settleFailure) return invocation as Required<Invocation>;
+  throw new Error(
+    "a service that wraps another must pass on listFailures and settleFailure of its invocation",
   );
 }
 

@@ -29,6 +29,8 @@ export const OperationKind = {
   Reserve: RESERVE_KIND as typeof RESERVE_KIND,
   /** Gives an upload up. */
   Cancel: CANCEL_KIND as typeof CANCEL_KIND,
+  /** An administrator lists, repeats or dismisses failures (`failure-operation.ts`). */
+  Failures: 17,
   /**
    * Takes a position in the order for reads. Every version answers it as malformed, without calling the
    * service.

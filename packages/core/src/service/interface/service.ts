@@ -3,6 +3,7 @@ import type { Entries } from "../../state-tree/state-tree.ts";
 import type { Json } from "../values/canonical-json.ts";
 import type { BackgroundWork } from "./background-work.ts";
 import type { EventFilter, Invocation } from "./invocation.ts";
+import type { RecurringCommand } from "./recurrence.ts";
 import type { Resource } from "./resources.ts";
 import type { RulesName } from "./rules-name.ts";
 import type { ServiceDescription } from "./service-description.ts";
@@ -27,6 +28,8 @@ export interface Service {
   readonly allow?: readonly Resource[] | undefined;
   /** The rules that the service's definition names, if it names any. */
   readonly rules?: RulesName | undefined;
+  /** The commands that run by the calendar. A service that wraps another must forward this member. */
+  readonly recurring?: readonly RecurringCommand[] | undefined;
   /** Set by the replica's host if queries may rely on running among the commands. */
   readonly readsWithSlot?: OrderedReads | undefined;
   /**

@@ -6,6 +6,7 @@ export function withState(service: Service, state: PagedState): Service {
     ...(service.id !== undefined && { id: service.id }),
     ...(service.describe !== undefined && { describe: service.describe.bind(service) }),
     ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
+    ...(service.recurring !== undefined && { recurring: service.recurring }),
     apply: service.apply.bind(service),
     query: service.query.bind(service),
     state,

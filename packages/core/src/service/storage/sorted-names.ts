@@ -1,5 +1,5 @@
+import { SortedList } from "../../state-tree/sorted-list.ts";
 import { isOrderedName } from "./entry-map.ts";
-import { SortedList } from "./sorted-list.ts";
 
 /** The ordered names among some names in memory. */
 export class SortedNames extends SortedList<string> {

@@ -46,6 +46,8 @@ export const WORK = {
   keyCharactersPerUnit: 64,
   /** An event or a scheduled command. */
   event: 8,
+  /** Keeping, repeating or dismissing a failure. */
+  settledFailure: 32,
   /** Announcing, taking or erasing an attachment. */
   attachment: 64,
   /** A call of a service that `defineService` made. */
@@ -119,6 +121,9 @@ export const SIZE_STEPS = {
   labelDigit: 8,
   /** The lookup of a scheduled command. */
   cancellation: 400,
+  /** A listed failure, and a byte of its argument. */
+  failure: 600,
+  decodedByte: 40,
   /** A refusal with its stack trace, and a function or collection that is defined during a call. */
   refusal: 4_000,
   definition: 2_000,

@@ -12,6 +12,7 @@ interface Feature {
 
 const FEATURES: readonly Feature[] = [
   { rule: "searches", name: "an index with several keys", isUsed: hasSeveralKeys },
+  { rule: "keptFailures", name: "recurring commands", isUsed: ({ recurring }) => recurring !== undefined },
 ];
 
 /** Why one of these versions cannot run at a feature level, with the remedy; null if all can. */

@@ -13,7 +13,7 @@ import type { ServiceVersion } from "./versions.ts";
 const NAMES_SHOWN_MAX = 5;
 
 /**
- * Why the next version could not run the scheduled commands; null if it can. A command without a version
+ * Why the next version could not run the scheduled or the failed commands; null if it can. A command without a version
  * counts as one of the running version.
  */
 export function flawOfScheduled(
@@ -22,19 +22,27 @@ export function flawOfScheduled(
   { contract }: ServiceVersion,
 ): string | null {
   if (contract === undefined) return null;
+  const kinds = [
+    [pending.commands(), "scheduled commands that have not run", "wait until they have run"],
+    [pending.failed?.() ?? [], "commands that have failed", "dismiss them with destiny failures"],
+  ] as const;
+  for (const [commands, subject, remedy] of kinds) {
+    const names = refusedAmong(commands, running, contract).join(", ");
+    if (names !== "")
+      return `version ${contract.version} does not take ${subject} (${names}): declare them in fromPrevious, or ${remedy}`;
+  }
+  return null;
+}
+
+function refusedAmong(commands: Iterable<Uint8Array>, running: ServiceVersion, contract: Contract): string[] {
   const refused = new Set<string>();
-  for (const command of pending.commands()) {
+  for (const command of commands) {
     const version = versionOf(command) ?? running.version;
     const name: unknown = Object(unlessMalformed(() => decodeJson(command)))[0];
     if (typeof name === "string" && routeOf(contract, "calls", version, name) === null)
       refused.add(`${name} of version ${version}`);
   }
-  if (refused.size === 0) return null;
-  const names = [...refused].sort((a, b) => (a < b ? -1 : 1)).slice(0, NAMES_SHOWN_MAX);
-  return (
-    `version ${contract.version} does not take scheduled commands that have not run (${names.join(", ")}): ` +
-    "declare them in fromPrevious, or wait until they have run"
-  );
+  return [...refused].sort((a, b) => (a < b ? -1 : 1)).slice(0, NAMES_SHOWN_MAX);
 }
 
 /**

@@ -43,6 +43,7 @@ export interface ServiceVersion extends ServiceId {
   lendFunctions?(service: Service): void;
   readonly allow?: Service["allow"];
   readonly rules?: Service["rules"];
+  readonly recurring?: Service["recurring"];
   /** The limits of a call in the realm. */
   readonly callLimits?: CallLimits | undefined;
   /** The version from which a cluster can be upgraded to this one. */

@@ -147,6 +147,7 @@ export function describeOperation(operation: Uint8Array): string {
   const onUsers =
     operation[0] === OperationKind.Users && unlessMalformed(() => decodeUserOperation(operation));
   if (onUsers) return describeUserOperation(onUsers);
+  if (operation[0] === OperationKind.Failures) return "an administrator's request about failures";
   const kind = operation[0] === OperationKind.Query ? "query" : "command";
   return `the ${kind} ${shortenForMessage(Buffer.from(withoutVersion(operation).subarray(1, 4 * SHOWN_CHARACTERS_MAX)).toString("utf8"))}`;
 }

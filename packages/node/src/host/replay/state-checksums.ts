@@ -55,6 +55,7 @@ export class StateChecksums {
       apply: service.apply.bind(service),
       query: service.query.bind(service),
       ...(service.mayReadEvents && { mayReadEvents: service.mayReadEvents.bind(service) }),
+      recurring: service.recurring,
       readsWithSlot: service.readsWithSlot,
       state: this.#observeState(service.state),
     };

@@ -13,6 +13,7 @@ import type { CertificateScheme } from "@destiny/crypto/certificates/scheme";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { SignatureVerifier } from "@destiny/crypto/signatures/verifier";
+import { readTimeZones } from "@destiny/runtime/determinism/portable/time-zones";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
 import { epochOf } from "../../genesis/epoch.ts";
 import { clusterOf, type Genesis, parametersOf, preambleOf } from "../../genesis/genesis.ts";
@@ -33,6 +34,7 @@ type OptionsFromGenesis =
   | "clientPolicy"
   | "clientChangeOf"
   | "explainsFailures"
+  | "findTimeZone"
   | "hash"
   | "hostKeys";
 
@@ -46,6 +48,7 @@ export function executionOptionsOf(genesis: Genesis): Pick<ExecutionStateOptions
     clientPolicy: clientPolicyOf(genesis),
     clientChangeOf: clientChangesAfter(genesis),
     explainsFailures: true,
+    findTimeZone: (name) => readTimeZones()(name),
     hash: valueHash(),
     hostKeys: genesis.replicas.map(({ hostKey }) => toDigest(fromHex(hostKey))),
   };

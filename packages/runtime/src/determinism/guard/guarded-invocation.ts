@@ -1,5 +1,11 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import { agreedRandom } from "@destiny/core/service/calling/agreed-random";
+import type {
+  EncodedFailure,
+  FailureAction,
+  FailureFilter,
+  FailurePage,
+} from "@destiny/core/service/interface/failures";
 import {
   cancelThrough,
   type Invocation,
@@ -9,6 +15,7 @@ import {
   type StateSize,
   sendThrough,
   withAttachments,
+  withFailures,
 } from "@destiny/core/service/interface/invocation";
 import type { Attachment } from "@destiny/core/wire/attachments";
 import { inScope, setScope } from "../../program/command-scope.ts";
@@ -132,6 +139,14 @@ class GuardedInvocation implements Invocation {
 
   send(message: OutgoingMessage): SendingResult {
     return inScope("replica", () => sendThrough(this.#inner, message));
+  }
+
+  listFailures(filter: FailureFilter, isOfAnyCaller: boolean): FailurePage<EncodedFailure> {
+    return inScope("replica", () => withFailures(this.#inner).listFailures(filter, isOfAnyCaller));
+  }
+
+  settleFailure(action: FailureAction, number: number, isOfAnyCaller: boolean): boolean | null {
+    return inScope("replica", () => withFailures(this.#inner).settleFailure(action, number, isOfAnyCaller));
   }
 
   takeAttachment(reference: Attachment): string | null {

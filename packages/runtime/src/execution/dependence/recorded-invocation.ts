@@ -1,9 +1,20 @@
-import type { Invocation, SendingResult } from "@destiny/core/service/interface/invocation";
+import {
+  type Invocation,
+  type SendingResult,
+  withFailures,
+} from "@destiny/core/service/interface/invocation";
 import { toHex } from "@destiny/core/wire/hex";
 
 /** The id and the seed of a query outside the order, which has none. */
 const NO_DIGEST = "\0".repeat(32);
-const ANSWERED = new Set<PropertyKey>(["schedule", "cancel", "send", "takeAttachment", "eraseAttachment"]);
+const ANSWERED = new Set<PropertyKey>([
+  "schedule",
+  "cancel",
+  "send",
+  "settleFailure",
+  "takeAttachment",
+  "eraseAttachment",
+]);
 
 /** What a run has asked its replica to do, as texts. */
 export class Requests {
@@ -67,6 +78,12 @@ export class RecordedInvocation {
         return isCancelled === null ? null : isCancelled === true;
       },
       send: (message) => (answer(message) ?? { id: "", refusal: null }) as SendingResult,
+      // The failures change only after the call.
+      listFailures: (...given) => withoutWork(inner, () => withFailures(inner).listFailures(...given)),
+      settleFailure(...given) {
+        const isFound = answer(...given);
+        return isFound === null ? null : isFound === true;
+      },
       takeAttachment: (reference) => (answer(reference) ?? null) as string | null,
       eraseAttachment: (id) => answer(id) === true,
       check: () => undefined,
@@ -90,6 +107,14 @@ export class RecordedInvocation {
     }
     return answer;
   }
+}
+
+/** Only some replicas run a call again, and all must count the same work. */
+function withoutWork<Result>({ work }: Invocation, run: () => Result): Result {
+  const units = work?.units ?? 0;
+  const result = run();
+  if (work !== undefined) work.units = units;
+  return result;
 }
 
 function textOf(args: readonly unknown[]): string {

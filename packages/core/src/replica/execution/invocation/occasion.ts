@@ -1,10 +1,12 @@
 // What a replica gives an operation beside the service's state.
+
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import type { Parameters } from "../../../parameters.ts";
 import type { ServiceEvent } from "../../../service/interface/invocation.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentTable } from "../../state/attachments/attachment-table.ts";
+import type { FailureTable } from "../../state/failures/failure-table.ts";
 import type { MessageTable } from "../../state/messages/message-table.ts";
 import type { CommandQuota } from "../../state/quota/state-quota.ts";
 import type { ScheduleSink } from "./schedule-changes.ts";
@@ -58,6 +60,7 @@ export interface InvocationOptions {
   /** Receives the emitted events. Without a sink, events are validated and then dropped. */
   readonly events?: EventSink | undefined;
   readonly schedule?: ScheduleSink | undefined;
+  readonly failures?: FailureTable | undefined;
   /** If absent, nothing limits the state. */
   readonly quota?: CommandQuota | undefined;
   readonly attachments?: AttachmentTable | undefined;

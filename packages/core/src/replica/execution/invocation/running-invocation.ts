@@ -2,6 +2,12 @@ import { COUNTER_MAX, DIGEST_BYTES, type Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
 import { versionLevelOf } from "../../../parameters.ts";
 import { checkReaders, textsOfReader } from "../../../service/interface/event-readers.ts";
+import type {
+  EncodedFailure,
+  FailureAction,
+  FailureFilter,
+  FailurePage,
+} from "../../../service/interface/failures.ts";
 import { lastingDataOf } from "../../../service/interface/final-event.ts";
 import {
   type Invocation,
@@ -18,6 +24,7 @@ import type { User } from "../../../wire/clients/user-id.ts";
 import { encodeUtf8, isWellFormed } from "../../../wire/utf8.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { AttachmentChanges } from "./attachment-changes.ts";
+import { FailureChanges } from "./failure-changes.ts";
 import { INVOCATION_LIMITS } from "./limits.ts";
 import { MessageChanges } from "./message-changes.ts";
 import { runMessageOperation } from "./message-operations.ts";
@@ -53,6 +60,7 @@ export class RunningInvocation implements Invocation {
   #events: ServiceEvent[] = [];
   #eventBytes = 0;
   #scheduleChanges: ScheduleChanges | null = null;
+  #failureChanges: FailureChanges | null = null;
   #attachmentChanges: AttachmentChanges | null = null;
   #messageChanges: MessageChanges | null = null;
 
@@ -168,9 +176,13 @@ export class RunningInvocation implements Invocation {
     if (quota?.isActive === true)
       refusal = hasReturned ? quota.commit(this.#eventBytes, this.#pendingBytes) : quota.abort();
     this.#isInCommand = false;
-    if (hasReturned && refusal === null) this.#attachmentChanges?.commit();
+    if (hasReturned && refusal === null) {
+      this.#attachmentChanges?.commit();
+      this.#failureChanges?.commit();
+      this.#messageChanges?.commit();
+    }
     this.#attachmentChanges = null;
-    if (hasReturned && refusal === null) this.#messageChanges?.commit();
+    this.#failureChanges = null;
     this.#messageChanges = null;
     if (this.#events.length === 0 && this.#scheduleChanges === null) return refusal;
     const events = this.#events;
@@ -282,6 +294,21 @@ export class RunningInvocation implements Invocation {
   /** Runs a gateway's command or query on its organisation's messages, in place of the service. */
   runOnMessages(operation: Uint8Array): Outcome {
     return runMessageOperation(operation, this.#around, this.work);
+  }
+
+  listFailures(filter: FailureFilter, isOfAnyCaller: boolean): FailurePage<EncodedFailure> {
+    const { failures } = this.#around.replica;
+    if (failures === undefined) return { failures: [], next: null };
+    const owner = isOfAnyCaller ? undefined : failures.ownerOf(this.caller);
+    return failures.page({ ...filter, owner }, filter.limit, this.work);
+  }
+
+  settleFailure(action: FailureAction, number: number, isOfAnyCaller: boolean): boolean | null {
+    const { failures } = this.#around.replica;
+    if (!this.#isInCommand) throw new Error(`only a command can ${action} failures, and a query cannot`);
+    if (failures === undefined) return false;
+    this.#failureChanges ??= new FailureChanges(failures, this.work);
+    return this.#failureChanges.add(action, number, isOfAnyCaller ? undefined : this.caller);
   }
 
   takeAttachment(reference: Attachment): string | null {

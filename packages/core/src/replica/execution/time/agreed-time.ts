@@ -159,7 +159,7 @@ export class AgreedTime implements DirectPart {
 
   /** Undefined in a cluster without an agreed time. */
   get pendingCommands(): PendingCommands | undefined {
-    return this.commands.pending ?? undefined;
+    return this.commands.pending === null ? undefined : this.commands.forUpgrade;
   }
 
   /** A number that grows with every change of this state. It is not replicated. */

@@ -6,17 +6,21 @@ import { Holdings } from "../../../wire/clients/accounts.ts";
 import { isUserOrOrganisation, readUser, writeUser } from "../../../wire/clients/user-id.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
+import type { Held } from "../../state/failures/failure-index.ts";
 import {
   SCHEDULED_ENTRY_BYTES,
   type ScheduleDemand,
   type ScheduledCommand,
   scheduledBytesOf,
 } from "../invocation/schedule-changes.ts";
-import { fits, TIME_LIMITS } from "./limits.ts";
+import { fits, TIME_LIMITS, type Usage } from "./limits.ts";
 import { isBefore, type Place, queueIdOf, ScheduleOrder } from "./schedule-order.ts";
 
 /** First byte of the key of a scheduled command. */
 const SCHEDULED = 1;
+
+/** Selects commands by their numbers. */
+type Selector = (number: number) => boolean;
 
 /** The scheduled commands: one entry of the tree for each, and their order in memory. */
 export class Schedule implements PendingCommands {
@@ -38,9 +42,8 @@ export class Schedule implements PendingCommands {
     this.#entries = entries;
     for (const { key, value } of entries.entries()) {
       if (key[0] !== SCHEDULED) continue;
-      const input = new Reader(key.subarray(1));
       const scheduled = decodeEntry(value);
-      this.#push({ at: input.u48(), number: input.u48() }, scheduled);
+      this.#push(placeOf(key), scheduled);
       this.#account(scheduled.caller, 1, value.length - DIGEST_BYTES);
     }
   }
@@ -69,19 +72,25 @@ export class Schedule implements PendingCommands {
     return this.#counts.ofAccount(account) < this.size;
   }
 
-  /** The reason why the commands cannot be scheduled; null if they can. */
-  refusal({ caller, count, bytes, replacedBytes }: ScheduleDemand): string | null {
+  /** The reason why the commands cannot be scheduled; null if they can. Failed commands keep their room. */
+  refusal({ caller, count, bytes, replacedBytes }: ScheduleDemand, failed?: Held): string | null {
     const { scheduledBytesMax } = TIME_LIMITS;
     // A command may pass on its own room and the room of what it has cancelled, even if other clients have since reduced its caller's
     // share. Otherwise they could end a command that repeats itself, such as the check of a lease.
     const needsCount = count > (replacedBytes === undefined ? 0 : 1);
     const needsBytes = bytes > (replacedBytes ?? 0);
-    const counted = { own: this.#counts.counted(caller, count), total: this.size + count };
+    const usageOf = (waiting: Holdings, kept: Holdings | undefined, added: number): Usage => ({
+      own: waiting.counted(caller, added) + (kept?.counted(caller) ?? 0),
+      total: waiting.total + added + (kept?.total ?? 0),
+    });
+    const failures = failed?.counts.ofAccount(caller) ?? 0;
+    const remedy = failures === 0 ? "" : `, and ${failures} that have failed: see destiny failures`;
+    const counted = usageOf(this.#counts, failed?.counts, count);
     if (needsCount && !fits(counted, this.#countMax))
-      return shareRefusal(caller, `${this.#counts.ofAccount(caller)}`);
-    const sized = { own: this.#bytes.counted(caller, bytes), total: this.#bytes.total + bytes };
+      return shareRefusal(caller, `${this.#counts.ofAccount(caller)}`) + remedy;
+    const sized = usageOf(this.#bytes, failed?.bytes, bytes);
     if (!needsBytes || fits(sized, scheduledBytesMax)) return null;
-    return shareRefusal(caller, `${this.#bytes.ofAccount(caller)} bytes`);
+    return shareRefusal(caller, `${this.#bytes.ofAccount(caller)} bytes`) + remedy;
   }
 
   add(scheduled: ScheduledCommand, number: number): void {
@@ -134,15 +143,15 @@ export class Schedule implements PendingCommands {
     for (const place of firstOf(found)) yield this.#read(place);
   }
 
-  *commands(): Iterable<Uint8Array> {
+  *commands(includes: Selector = () => true): Iterable<Uint8Array> {
     for (const { key, value } of this.#entries.entries())
-      if (key[0] === SCHEDULED) yield decodeEntry(value).command;
+      if (key[0] === SCHEDULED && includes(placeOf(key).number)) yield decodeEntry(value).command;
   }
 
-  rewrite(change: (command: Uint8Array) => Uint8Array): void {
+  rewrite(change: (command: Uint8Array) => Uint8Array, includes: Selector = () => true): void {
     const changed: (readonly [key: Uint8Array, value: Uint8Array])[] = [];
     for (const { key, value } of this.#entries.entries()) {
-      if (key[0] !== SCHEDULED) continue;
+      if (key[0] !== SCHEDULED || !includes(placeOf(key).number)) continue;
       const { caller, user, command: before } = decodeEntry(value);
       const after = change(before);
       if (after === before) continue;
@@ -187,6 +196,11 @@ function shareRefusal(caller: Digest, held: string): string {
 
 function keyOf({ at, number }: Place): Uint8Array {
   return new Writer(13).u8(SCHEDULED).u48(at).u48(number).finish();
+}
+
+function placeOf(key: Uint8Array): Place {
+  const input = new Reader(key.subarray(1));
+  return { at: input.u48(), number: input.u48() };
 }
 
 function encodeEntry({ caller, user, command }: Omit<ScheduledCommand, "at">): Uint8Array {

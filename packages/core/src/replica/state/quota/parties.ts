@@ -1,4 +1,5 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { SERVICE_CALLER } from "../../../wire/clients/service-caller.ts";
 import { accountOf, organisationIdOf } from "../../../wire/clients/user-id.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { type ClientPolicy, isAdmitted } from "../clients/client-policy.ts";
@@ -8,7 +9,7 @@ export const STRANGERS = "";
 
 /**
  * Tells for whom a caller stores. A party is an organisation with its users and keys, a listed key without an
- * owner, or all strangers together. So only the administrators can add a party.
+ * owner, all strangers together, or the service itself. So only the administrators can add a party.
  */
 export class Parties {
   /** The number of names that have an issuer or an admitted key. */
@@ -35,6 +36,7 @@ export class Parties {
   }
 
   readonly of = (caller: Digest): Digest => {
+    if (caller === SERVICE_CALLER) return caller;
     const name = this.#policy.owners?.get(caller);
     if (name !== undefined) return this.#ids.get(name) as Digest;
     const account = accountOf(caller);

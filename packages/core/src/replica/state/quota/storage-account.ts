@@ -37,7 +37,10 @@ export interface AccountedParts {
   readonly clients: ClientTable;
   readonly events: EventLog;
   readonly keys: KeyTable;
-  readonly schedule: { readonly pending: ScheduledBytes | null };
+  readonly schedule: {
+    readonly pending: ScheduledBytes | null;
+    readonly failures: Pick<ScheduledBytes, "storedBytes">;
+  };
   readonly messages?: { readonly storedBytes: number } | undefined;
 }
 
@@ -173,6 +176,7 @@ export class StorageAccount {
       other:
         clients.size * CLIENT_RECORD_BYTES +
         (schedule.pending?.storedBytes ?? 0) +
+        schedule.failures.storedBytes +
         (messages?.storedBytes ?? 0),
     };
   }

@@ -1,7 +1,7 @@
 import type { EntryBytes, Position } from "../../../state-tree/sorted-entries.ts";
+import { SortedList } from "../../../state-tree/sorted-list.ts";
 import { addTo, amountsIn, NO_SUMS, type Total } from "../../../state-tree/totals.ts";
 import { type ByteRange, compareRanges } from "../../../wire/byte-ranges.ts";
-import { SortedList } from "../../storage/sorted-list.ts";
 import type { OpenEntry } from "./open-entry.ts";
 
 /** The entries with one prefix that the running command has written. */

@@ -1,4 +1,4 @@
-import type { OrderedRange } from "../../state-tree/entries.ts";
+import type { OrderedRange } from "./entries.ts";
 
 /** An insertion moves the later items of its block. A move into collections inserts millions. */
 const BLOCK_ITEMS = 1_024;

@@ -1,0 +1,27 @@
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { RecurringStatus } from "../execution/time/recurring-commands.ts";
+import type { FailureCount } from "../state/failures/failure-index.ts";
+
+/** A service without `defineService` can let its clients choose names. */
+const NAMES_MAX = 50;
+
+/** The work that runs while no client waits. Anybody may read a status, so it has no callers, arguments or errors. */
+export interface BackgroundStatus {
+  /** How many failures nobody has repeated or dismissed. */
+  readonly failureCount: number;
+  /** The commands, jobs and channels with the most of them. */
+  readonly failures: readonly FailureCount[];
+  /** The scheduled and recurring commands that were tried, and wait for room or for an index. */
+  readonly held: { readonly count: number; readonly names: readonly string[] };
+  readonly recurring: readonly RecurringStatus[];
+}
+
+export function backgroundStatusOf(state: ExecutionState): BackgroundStatus {
+  const { failures, held, recurring } = state.time.commands;
+  return {
+    failureCount: failures.size,
+    failures: failures.counts.slice(0, NAMES_MAX),
+    held: { count: held.size, names: [...new Set(held.values())].slice(0, NAMES_MAX) },
+    recurring: recurring.status,
+  };
+}

@@ -1,0 +1,59 @@
+import type { BackgroundStatus } from "@destiny/core/replica/wiring/background-status";
+import type { FailureKind } from "@destiny/core/service/interface/failures";
+import type { StatusReport } from "../observability/status-report.ts";
+
+const SUBJECTS: Readonly<Record<FailureKind, string>> = {
+  scheduled: "the scheduled command",
+  recurring: "the recurring command",
+  job: "the job",
+  answer: "the answer on the channel",
+};
+const NAMED_MAX = 5;
+
+/** The background work, as the replica that has executed most reports it. Version 0.9.0 reports none. */
+export function backgroundOf(statuses: readonly StatusReport[]): BackgroundStatus | undefined {
+  const reporting = statuses.filter(({ background }) => background !== undefined);
+  return reporting.sort((one, other) => other.executed - one.executed)[0]?.background;
+}
+
+/** The sentence about failures that nobody has repeated or dismissed, if there are any. */
+export function failureRemarksOf(statuses: readonly StatusReport[]): string[] {
+  const { failureCount = 0, failures = [] } = backgroundOf(statuses) ?? {};
+  if (failureCount === 0) return [];
+  const named = failures
+    .slice(0, NAMED_MAX)
+    .map(({ kind, name, count }) => `${`${SUBJECTS[kind]} ${name}`.trim()} (${formatCount(count)})`);
+  const list = [...named, ...(failures.length > NAMED_MAX ? ["others"] : [])].join(", ");
+  const waits = failureCount === 1 ? "1 failure waits" : `${formatCount(failureCount)} failures wait`;
+  return [harmless(`${waits} to be repeated or dismissed: ${list}. See destiny failures.`)];
+}
+
+/** The other sentences about background work that needs attention. */
+export function backgroundRemarksOf(statuses: readonly StatusReport[]): string[] {
+  const background = backgroundOf(statuses);
+  return background === undefined ? [] : [...heldCommandsOf(background)].map(harmless);
+}
+
+function heldCommandsOf({ held: { count, names } }: BackgroundStatus): string[] {
+  if (count === 0) return [];
+  const subject = count === 1 ? "1 due command is" : `${formatCount(count)} due commands are`;
+  return [
+    `${subject} held and tried again (${names.slice(0, NAMED_MAX).join(", ")}), for lack of room in the state, ` +
+      "for an unfinished index or conversion, or for too many failures. The replicas' logs have the errors.",
+  ];
+}
+
+/** Names come from other machines, and must not control a terminal. */
+export function harmless(text: string): string {
+  return text.replaceAll(/\p{C}/gu, " ");
+}
+
+export function formatCount(count: number): string {
+  return count.toLocaleString("en-US");
+}
+
+/** A time in UTC, to the minute. Another machine may have sent any value. */
+export function formatTime(millis: number): string {
+  const text: string | null = new Date(millis).toJSON();
+  return text === null ? "-" : `${text.slice(0, -8).replace("T", " ")} UTC`;
+}

@@ -1,0 +1,50 @@
+import type { BackgroundStatus } from "@destiny/core/replica/wiring/background-status";
+import { expect, test } from "vitest";
+import type { StatusReport } from "../observability/status-report.ts";
+import { backgroundRemarksOf, failureRemarksOf } from "./background-remarks.ts";
+import { backgroundTablesOf } from "./background-tables.ts";
+
+const reportOf = (executed: number, background: Partial<BackgroundStatus>) =>
+  ({
+    executed,
+    background: {
+      failureCount: 0,
+      failures: [],
+      held: { count: 0, names: [] },
+      recurring: [],
+      jobs: [],
+      ...background,
+    },
+  }) as unknown as StatusReport;
+
+test("the replica that has executed most says which failures wait, in text that cannot control a terminal", () => {
+  const failures = [
+    { kind: "job", name: "interest", count: 100_000 },
+    { kind: "recurring", name: "net\u001b[2J", count: 1 },
+  ] as const;
+  const failed = reportOf(2, { failureCount: 100_001, failures });
+  expect(failureRemarksOf([reportOf(1, {}), failed, { executed: 3 } as StatusReport])).toEqual([
+    "100,001 failures wait to be repeated or dismissed: the job interest (100,000), the recurring command net [2J (1). See destiny failures.",
+  ]);
+  expect(failureRemarksOf([failed, reportOf(3, {})])).toEqual([]);
+});
+
+test("a recurring command has its next time and its last result, and a remark while it is held", () => {
+  const last = { at: Date.parse("2027-01-01T01:00Z"), hasFailed: true };
+  const net = {
+    name: "net",
+    cron: "0 2 1 * *",
+    timeZone: "CET",
+    next: Date.parse("2027-02-01T01:00Z"),
+    isHeld: true,
+    last,
+  };
+  const reports = [reportOf(1, { recurring: [net], held: { count: 1, names: ["net"] } })];
+  expect(backgroundTablesOf(reports)).toMatchObject([
+    { rows: [["net", "0 2 1 * *", "CET", "2027-02-01 01:00 UTC (held)", "2027-01-01 01:00 UTC", "failed"]] },
+  ]);
+  expect(backgroundRemarksOf(reports)).toEqual([
+    expect.stringContaining("1 due command is held and tried again (net)"),
+  ]);
+  expect(backgroundTablesOf([reportOf(1, {})])).toEqual([]);
+});

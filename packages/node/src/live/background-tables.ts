@@ -1,0 +1,35 @@
+import type { BackgroundStatus } from "@destiny/core/replica/wiring/background-status";
+import type { StatusReport } from "../observability/status-report.ts";
+import { backgroundOf, formatTime, harmless } from "./background-remarks.ts";
+
+/** A table that `destiny status` and the live page show. A terminal shows no title, so the first heading names the rows. */
+export interface BackgroundTable {
+  readonly title: string;
+  readonly headings: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+const TABLES: readonly ((background: BackgroundStatus) => BackgroundTable)[] = [recurringTable];
+
+/** The tables of background work that have rows. */
+export function backgroundTablesOf(statuses: readonly StatusReport[]): BackgroundTable[] {
+  const background = backgroundOf(statuses);
+  if (background === undefined) return [];
+  return TABLES.map((tableOf) => tableOf(background))
+    .filter(({ rows }) => rows.length > 0)
+    .map((table) => ({ ...table, rows: table.rows.map((row) => row.map(harmless)) }));
+}
+
+function recurringTable({ recurring }: BackgroundStatus): BackgroundTable {
+  return {
+    title: "Recurring commands",
+    headings: ["recurring command", "cron", "time zone", "next", "last", "result"],
+    rows: recurring.map(({ name, cron, timeZone, next, isHeld, last }) => [
+      name,
+      cron,
+      timeZone,
+      formatTime(next) + (isHeld ? " (held)" : ""),
+      ...(last === null ? ["-", "-"] : [formatTime(last.at), last.hasFailed ? "failed" : "done"]),
+    ]),
+  };
+}
