@@ -22,7 +22,7 @@ const notes = defineService({
   },
   commands: {
     set: ({ notes }, [key, tags, cents = 5]: [string, string[], number?]) => notes.set(key, { tags, cents }),
-    setFree: ({ free }, value: unknown) => free.set("a", value),
+    setFree: ({ free }, value: unknown) => free.set("a", value as never),
     setMails: ({ people }, [key, mails]: [string, (string | null)[]]) => people.set(key, { mails }),
     swapMails({ people }) {
       const [a, b] = [people.get("a"), people.get("b")];

@@ -163,7 +163,7 @@ test("freed bytes are first those that nobody pays for, then the writer's, and t
 test("an entry with the most payers takes a further one, who pays for the smallest part too", () => {
   const names = Array.from({ length: PAYERS_MAX + 1 }, (_, at) => `client ${at}`);
   const cluster = new Cluster(STORE, names, 1_000);
-  const parts = names.map((_, at) => (at === 0 ? 9 : at === 5 ? 10 : 20));
+  const parts = names.map((_, at): number => (at === 0 ? 9 : at === 5 ? 10 : 20));
   for (const [at, name] of names.entries())
     cluster.write(name, "k", sumOf(parts.slice(0, at + 1)) - KEY_BYTES);
   expect(cluster.usages).toEqual(parts.with(5, 0).with(-1, 30));
