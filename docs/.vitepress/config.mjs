@@ -59,6 +59,8 @@ const MANUAL = [
     "Built-ins of a service": "/reference/built-ins",
     "Details of clients": "/reference/client-details",
     "Details of users": "/reference/user-details",
+    "Details of monitoring": "/reference/monitoring-details",
+    "HTTP routes": "/reference/http",
     "Details of imports and mirrors": "/reference/data-details",
   }),
   group("Security", {

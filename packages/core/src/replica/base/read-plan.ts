@@ -1,4 +1,4 @@
-/** The first reason that holds decides the way of a read. docs/monitoring.md explains each reason. */
+/** The first reason that holds decides the way of a read (docs/reference/monitoring-details.md). */
 const PLANS = [
   { reason: "past", way: "certified" },
   { reason: "unsupported", way: "ordered" },
