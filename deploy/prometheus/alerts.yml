@@ -150,7 +150,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: Commands wait for an agreed time
-          description: Too few clocks of replicas agree. Check NTP on every machine.
+          description: Too few clocks of replicas agree. Check the load, and then NTP, on every machine.
       - alert: DestinyAgreedTimeAhead
         expr: destiny_agreed_time_ahead_seconds > 0
         for: 5m

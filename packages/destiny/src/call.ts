@@ -1,4 +1,6 @@
 import type { Receipt } from "@destiny/client/evidence/receipt";
+import { callIdOf } from "@destiny/core/service/interface/call-id";
+import { type CallTiming, type ReplyTimes, timingOf } from "@destiny/core/wire/clients/reply-times";
 import type { Proof } from "./proof.ts";
 import { ReceiptOrder } from "./receipt.ts";
 
@@ -9,12 +11,25 @@ export interface Proven<T> {
   readonly proof: Proof;
 }
 
+/** What a call gave, with what explains its duration. */
+export interface Timed<T> {
+  readonly value: T;
+  /** Finds the call in the replicas' logs. */
+  readonly callId: string;
+  /** Undefined if no replica has told its times, and under `testService`. */
+  readonly timing: CallTiming | undefined;
+}
+
 /** What a call settles with inside. */
 export interface Answer<T> {
   readonly value: T;
   /** The slot of the global order in which the call executed. */
   readonly seq: number;
   readonly replayed?: boolean;
+  /** What the call's id is computed from, when somebody asks for it. */
+  readonly caller: string;
+  readonly operation: Uint8Array;
+  readonly times: ReplyTimes | undefined;
   prove(): Proof | Promise<Proof>;
 }
 
@@ -58,6 +73,13 @@ export class Call<T> implements Promise<T> {
   async withReplayed(): Promise<{ readonly value: T; readonly replayed: boolean }> {
     const { value, replayed = false } = await this.#answer;
     return { value, replayed };
+  }
+
+  /** The value together with the call's id, and with how long the call has waited and run. An error has both too. */
+  async withTiming(): Promise<Timed<T>> {
+    const { value, caller, operation, times } = await this.#answer;
+    const callId = callIdOf(caller, operation.subarray(1));
+    return { value, callId, timing: times && timingOf(times, callId) };
   }
 
   #inSlot(): Promise<Answer<T>> {

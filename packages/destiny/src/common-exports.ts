@@ -70,6 +70,7 @@ export type {
 export { type Refusal, type RefusalKind, refusal } from "@destiny/core/service/values/refusal";
 export type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 export type { Attachment } from "@destiny/core/wire/attachments";
+export type { CallTiming } from "@destiny/core/wire/clients/reply-times";
 export type {
   Download,
   DownloadOptions,
@@ -78,7 +79,7 @@ export type {
   UploadOptions,
   UploadSource,
 } from "./attachments/types.ts";
-export type { Call, Proven } from "./call.ts";
+export type { Call, Proven, Timed } from "./call.ts";
 export type { ConnectedUser } from "./connected-user.ts";
 export type { Connection } from "./connection.ts";
 export { type Calls, defineService, revertTo, type Service } from "./define-service.ts";

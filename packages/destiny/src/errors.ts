@@ -30,6 +30,7 @@ import {
 } from "@destiny/core/service/values/failure-details";
 import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/clients/reply";
+import { type CallTiming, type ReplyTimes, timingOf } from "@destiny/core/wire/clients/reply-times";
 import { DecodeError } from "@destiny/core/wire/reader";
 
 /**
@@ -164,8 +165,10 @@ export class DestinyError extends Error {
    * `OVERLOADED`. With `LIMIT_EXCEEDED`, the time until there is room for an idempotency key.
    */
   declare readonly retryAfterMillis?: number;
-  /** For a call of a service: finds the call in the replicas' logs, and with `destiny data calls --id`. */
+  /** Finds the call in the replicas' logs, and a call of a service with `destiny data calls --id`. */
   declare readonly callId?: string;
+  /** How long the call has waited and run, if a replica has answered it and has told that. */
+  declare readonly timing?: CallTiming;
 
   constructor(
     code: ErrorCode,
@@ -198,6 +201,15 @@ export function toDestinyError(error: unknown): unknown {
   return new DestinyError(code, `${error.message}${advice}`, { cause: error, mayHaveExecuted, ...retry });
 }
 
+/** As {@link toDestinyError}, for a call that only reads. */
+export function toErrorOfQuery(error: unknown): unknown {
+  if (!(error instanceof DeadlineError) || error instanceof RemovedError || !error.sent)
+    return toDestinyError(error);
+  return new DestinyError("TIMEOUT", `${error.message}. A query changes nothing: repeat it`, {
+    cause: error,
+  });
+}
+
 /** The error for a failure whose text has a code or details; undefined for any other failure. */
 function readDetails(cause: OperationFailedError): DestinyError | undefined {
   const { message, refusal, versions } = readFailure(cause.message);
@@ -225,10 +237,16 @@ export function withMayHaveExecuted(error: unknown): unknown {
   return new DestinyError(error.code, error.message, { cause: error.cause, mayHaveExecuted: true });
 }
 
-/** Gives a {@link DestinyError} the id of the call that this caller has sent as `operation`. */
-export function withCallId<Thrown>(error: Thrown, caller: string, operation: Uint8Array): Thrown {
+/** Gives a {@link DestinyError} the id of the call that this caller has sent as `operation`, and its times. */
+export function withCallId<Thrown>(
+  error: Thrown,
+  caller: string,
+  operation: Uint8Array,
+  times?: ReplyTimes,
+): Thrown {
   if (!(error instanceof DestinyError)) return error;
-  return Object.assign(error, { callId: callIdOf(caller, operation.subarray(1)) });
+  const callId = callIdOf(caller, operation.subarray(1));
+  return Object.assign(error, { callId }, times && { timing: timingOf(times, callId) });
 }
 
 type Described = readonly [code: ErrorCode, advice: string, mayHaveExecuted?: boolean];

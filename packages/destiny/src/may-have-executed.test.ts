@@ -60,3 +60,10 @@ test.each<[string, Connection]>([
 ])("mayHaveExecuted is false after %s", async (_, db) => {
   await expect(put(db)).rejects.toMatchObject({ mayHaveExecuted: false });
 });
+
+test("a query that has timed out has changed nothing, and says so", async () => {
+  const db = failing(new DeadlineError("late", true));
+  const message = "late. A query changes nothing: repeat it";
+  await expect(db.get("k")).rejects.toMatchObject({ code: "TIMEOUT", mayHaveExecuted: false, message });
+  await expect(put(db)).rejects.toMatchObject({ mayHaveExecuted: true, callId: expect.any(String) });
+});

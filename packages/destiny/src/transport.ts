@@ -6,6 +6,7 @@ import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { SealingAccess } from "@destiny/client/sealed/sealing-access";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
 import type { ReceiptOption } from "@destiny/client/session/requests/receipt-option";
+import { OperationKind } from "@destiny/core/service/interface/operation";
 import { UnsealedError } from "@destiny/core/service/values/declared/outgoing";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { type Answer, Call } from "./call.ts";
@@ -14,6 +15,7 @@ import {
   DestinyError,
   toDestinyError,
   toErrorAfterReply,
+  toErrorOfQuery,
   withCallId,
   withMayHaveExecuted,
 } from "./errors.ts";
@@ -117,9 +119,9 @@ async function answer<T>(
     // The signal's reason may be the error of another call, whose flag says nothing about this call.
     throw error === options?.signal?.reason
       ? withMayHaveExecuted(toDestinyError(error))
-      : explained(error, toDestinyError, { transport, encoding, operation });
+      : explained(error, isRead(operation) ? toErrorOfQuery : toDestinyError, { transport, operation });
   }
-  const { reply, position, vouched } = executed;
+  const { reply, position, vouched, times } = executed;
   let provable: Promise<Executed> | undefined;
   const prove = async (): Promise<Proof> => {
     try {
@@ -138,11 +140,13 @@ async function answer<T>(
   }
   try {
     const { seq } = outcome?.first ?? vouched?.evidence.reached ?? reply;
-    return { value: decode(resultOf(outcome)), seq, replayed: outcome?.first !== undefined, prove };
+    const value = decode(resultOf(outcome));
+    const replayed = outcome?.first !== undefined;
+    return { value, seq, replayed, caller: transport.id, operation: operation.bytes, times, prove };
   } catch (error) {
     // A result that the call cannot use, such as the store's request to try again, is not the call's outcome.
     if (outcome?.ok === true) order.answered = undefined;
-    throw explained(error, toErrorAfterReply, { transport, encoding, operation });
+    throw explained(error, toErrorAfterReply, { transport, operation, times });
   }
 }
 
@@ -152,14 +156,17 @@ function explained(
   explain: (cause: unknown) => unknown,
   {
     transport,
-    encoding,
     operation,
-  }: { transport: Transport; encoding: Encoding; operation: Operation | undefined },
+    times,
+  }: { transport: Transport; operation: Operation | undefined } & Pick<Executed, "times">,
 ): unknown {
   const error = operation ? withWhatHasLeft(explain(cause), operation.bytes) : explain(cause);
-  return error !== cause && encoding === "json" && operation
-    ? withCallId(error, transport.id, operation.bytes)
-    : error;
+  return error !== cause && operation ? withCallId(error, transport.id, operation.bytes, times) : error;
+}
+
+function isRead(operation: Operation | undefined): boolean {
+  const kind = operation?.bytes[0];
+  return operation?.onlyReads === true || kind === OperationKind.Query || kind === OperationKind.Cursor;
 }
 
 /**

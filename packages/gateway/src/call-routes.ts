@@ -1,7 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { cursorOf } from "@destiny/client/events/cursor";
 import { retryMillisOf } from "@destiny/core/service/collections/errors";
-import { callIdOf } from "@destiny/core/service/interface/call-id";
 import { OperationKind } from "@destiny/core/service/interface/operation";
 import {
   UNSTATED,
@@ -21,7 +20,7 @@ import { READ_PARAMETERS, refuseConsistency, withConsistency } from "./backend/c
 import { executeOutcome } from "./backend/execute.ts";
 import { type ServiceFacts, takesAttachments, takesSealedValues } from "./backend/service-facts.ts";
 import { type Answer, JSON_TYPE, methodNotAllowedError } from "./http/answer.ts";
-import { HttpError, httpErrorOfOutcome, RETRY_HEADERS, toSentence } from "./http/http-error.ts";
+import { HttpError, httpErrorOfOutcome, RETRY_HEADERS } from "./http/http-error.ts";
 import { readJsonBody } from "./http/read-json.ts";
 import { badQuery, flagOf, queryOf } from "./http/target.ts";
 import { statedVersionOf, VERSION_HEADER } from "./http/version-header.ts";
@@ -68,7 +67,7 @@ export async function callRoute(
   }
   // An edit may have removed the function, or changed its kind.
   if (outcome.code === OutcomeCode.Malformed) await context.backend.refreshService?.();
-  throw callError(outcome, headers, argument).withHeader("Destiny-Call-Id", callIdOf(service.caller, call));
+  throw callError(outcome, headers, argument);
 }
 
 /** Orders a query, and adds the header with the cursor after which the events continue. */
@@ -100,7 +99,8 @@ export function callError(
     case OutcomeCode.Malformed: {
       const text = outcome.text || "The service does not take this argument.";
       const left = leftWith(text, argument);
-      return new HttpError(400, "bad-argument", left ? `${toSentence(text)} ${left}.` : text, headers);
+      // The text begins with the function's name, whose case must stay.
+      return new HttpError(400, "bad-argument", left ? `${text}. ${left}.` : text, headers);
     }
     default:
       return httpErrorOfOutcome(outcome);

@@ -1,6 +1,7 @@
 import type { IncomingMessage } from "node:http";
 import { present } from "@destiny/core/kernel/invariant";
 import type { GatewayBackend, ReceiptReply, RouteContext } from "./backend/backend.ts";
+import { CallTrace } from "./backend/call-trace.ts";
 import { headersOf } from "./backend/execute.ts";
 import { callRoute } from "./call-routes.ts";
 import { eventsRoute } from "./event-routes.ts";
@@ -44,7 +45,17 @@ export function isDataPath(path: string): boolean {
  * Answers the routes that a replica's gateway and `destiny gateway` share. Throws or rejects with an
  * {@link HttpError} or what the backend rejects with.
  */
-export function dataRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+export async function dataRoute(request: IncomingMessage, context: RouteContext): Promise<Answer> {
+  const trace = new CallTrace();
+  try {
+    return trace.explain(await routeOnce(request, { trace, ...context }));
+  } catch (error) {
+    throw trace.explainError(error);
+  }
+}
+
+/** Applies the request's idempotency key, if it has one. */
+function routeOnce(request: IncomingMessage, context: RouteContext): Promise<Answer> {
   const path = pathOf(request);
   // These routes change nothing, and no answer with a plain value may be kept for a repeat.
   if (path.startsWith(SEALED_PREFIX))

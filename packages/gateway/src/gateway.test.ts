@@ -379,6 +379,8 @@ test("pages of listed sites may read answers and ask for more, others may not", 
   const answer = await fetch(`${url}/status`, { headers: { Origin: PAGE } });
   expect(answer.headers.get("access-control-allow-origin")).toBe(PAGE);
   expect(answer.headers.get("vary")).toBe("Origin");
+  expect(answer.headers.get("timing-allow-origin")).toBe(PAGE);
+  expect(answer.headers.get("access-control-expose-headers")).toContain("Server-Timing");
   const headers = { Origin: "https://elsewhere.example.org" };
   expect((await fetch(`${url}/status`, { headers })).headers.get("access-control-allow-origin")).toBeNull();
   const refused = await fetch(`${url}/kv/a`, { method: "OPTIONS", headers: { ...headers, ...asked } });

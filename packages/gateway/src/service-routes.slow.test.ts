@@ -1,3 +1,4 @@
+import { DeadlineError } from "@destiny/client/client-errors";
 import { command, internal, query } from "@destiny/core/service/calling/checked-function";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation, ServiceEvent } from "@destiny/core/service/interface/invocation";
@@ -14,6 +15,7 @@ import {
 } from "@destiny/testkit/gateway/gateway-bed";
 import { afterEach, expect, test } from "vitest";
 import { z } from "zod";
+import { callError } from "./call-routes.ts";
 
 const CALLER = Buffer.from(GatewayBed.KEY).toString("hex");
 const TREE = z.object({
@@ -89,6 +91,26 @@ test("commands and queries are called by name, with the gateway's key as the cal
   await bed.ask("POST /call/add", Buffer.from('\ufeff{"amount":3}\r\n', "utf16le"));
   expect(await bed.ask("POST /call/sum")).toEqual({ status: 200, body: 5 });
   expect(await bed.ask("POST /call/plant%2Ftree", '{"children":[]}')).toEqual({ status: 200, body: null });
+});
+
+test("a call that gets no answer has its id, and only a command may have executed", async () => {
+  await open();
+  bed.beforeExecution = () => Promise.reject(new DeadlineError("late", true));
+  const late = (name: string) => fetch(`${bed.origin}/call/${name}`, { method: "POST" });
+  for (const [name, fate] of [
+    ["add", "may have executed"],
+    ["sum", "changes nothing"],
+  ] as const) {
+    const response = await late(name);
+    expect(response.headers.get("Destiny-Call-Id")).toMatch(/^[0-9a-f]{8}$/);
+    expect([response.status, await response.text()]).toEqual([504, expect.stringContaining(fate)]);
+  }
+});
+
+test("an error keeps the case of its function's name", () => {
+  const text = "fileClaim: story: expected a sealed value";
+  const { message } = callError({ ok: false, code: OutcomeCode.InvalidArguments, text }, {});
+  expect(message).toContain(`${text}. The call was sent`);
 });
 
 test("each error of a call names its cause, and changes nothing", async () => {

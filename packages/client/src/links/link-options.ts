@@ -2,7 +2,7 @@ import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ReplicaAddress } from "../cluster-description.ts";
-import { CLIENT_PROTOCOL } from "./client-protocols.ts";
+import { CLIENT_PROTOCOLS } from "./client-protocols.ts";
 import type { OpenSocket } from "./open-socket.ts";
 
 /** As `HandshakeQueue.enter`, for a link to this replica. */
@@ -37,7 +37,7 @@ export interface LinkOptions {
 export function tlsOptionsOf({ address, context }: LinkOptions): ConnectionOptions {
   const options: ConnectionOptions = {
     secureContext: context,
-    ALPNProtocols: [CLIENT_PROTOCOL],
+    ALPNProtocols: [...CLIENT_PROTOCOLS],
     // The certificate is self-signed. The link authenticates the replica by the certificate's fingerprint.
     rejectUnauthorized: false,
   };

@@ -6,6 +6,7 @@ import {
   type PlainReply,
   type ProvenReply,
 } from "@destiny/core/wire/clients/reply";
+import type { ReplyTimes } from "@destiny/core/wire/clients/reply-times";
 import type { StateName, Vouch } from "@destiny/core/wire/clients/unanimous-reads";
 import type { Lineage } from "../epochs/lineage.ts";
 
@@ -88,6 +89,8 @@ export interface Executed {
    * and in the lane `commands` its `seq` may be 0.
    */
   readonly vouched?: VouchedRead;
+  /** Unverified. Absent if no replica has told them. */
+  readonly times?: ReplyTimes | undefined;
 }
 
 /**

@@ -4,6 +4,7 @@ import { isBefore } from "@destiny/core/replica/base/order-position";
 import type { ReadReason } from "@destiny/core/replica/base/read-plan";
 import { isSameState, latestState } from "@destiny/core/replica/reads/unanimous/latest-state";
 import { decodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
+import type { ReplyTimes } from "@destiny/core/wire/clients/reply-times";
 import {
   type BundleAnswer,
   ResultForm,
@@ -31,6 +32,8 @@ export interface VouchedStates {
 export interface Vouched extends VouchedStates {
   readonly outcomes: readonly (Outcome | undefined)[];
   readonly evidence: BundleEvidence;
+  /** What the collector says, unverified. */
+  readonly times?: ReplyTimes | undefined;
 }
 
 /** A caller, and the digest of its encoded bundle. */

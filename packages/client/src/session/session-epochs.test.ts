@@ -37,6 +37,15 @@ test("plain replies of two epochs are not counted together", () => {
   expect(stage.outcome(ticket)?.ok).toBe(true);
 });
 
+test("plain replies agree although their times differ", () => {
+  const { stage, ticket, older } = busy();
+  for (const order of [0, 1]) {
+    const times = { admission: 1, order, execution: 3, run: 3, longRuns: undefined };
+    stage.reply(order, { ...stage.cluster.plain(older), times });
+  }
+  expect(stage.outcome(ticket)?.ok).toBe(true);
+});
+
 test("refusals of two epochs are not counted together, so one faulty member with two positions has no request signed again", () => {
   const { stage, older, younger } = busy();
   stage.reply(2, stage.cluster.refusal(older, RefusalCode.Superseded));

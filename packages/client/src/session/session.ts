@@ -240,7 +240,7 @@ export class Session {
       return this.#refusals.onRefusal(replica, reply, submission);
     }
     if (!submission.matches(reply)) return this.#port.report(replica, Misbehaviour.WrongResult);
-    submission.hasReply = true;
+    submission.onReply(reply, replica === this.coordinator);
     if (reply.type === "proven") startVerification({ from: replica, reply, submission }, this.#port);
     else if (countPlainReply({ from: replica, reply, submission }, this.#port, this.#options))
       this.#onAgreedReply(submission, reply, now);

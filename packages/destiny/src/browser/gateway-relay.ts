@@ -16,6 +16,7 @@ import {
   type Relayed,
   SIGNS_HELLOS,
   TAKES_REPORTS,
+  TAKES_TIMES,
 } from "@destiny/core/wire/clients/relayed";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { toHex } from "@destiny/core/wire/hex";
@@ -89,7 +90,8 @@ export class GatewayRelay {
       events.patienceMillis,
     );
     this.#hello = hello;
-    for (const feature of [PACE, TAKES_REPORTS, SIGNS_HELLOS]) this.send(feature, new Uint8Array(0));
+    for (const feature of [PACE, TAKES_REPORTS, SIGNS_HELLOS, TAKES_TIMES])
+      this.send(feature, new Uint8Array(0));
     this.#socket = openRelaySocket(this.#url, hello, token);
     this.#socket?.addEventListener("message", ({ data }) => this.#onSocketMessage(data));
     for (const type of ["error", "close"]) this.#socket?.addEventListener(type, () => this.#onSocketEnd());

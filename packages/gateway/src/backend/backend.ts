@@ -6,12 +6,14 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { OrderPosition } from "@destiny/core/replica/base/order-position";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { Outcome } from "@destiny/core/wire/clients/reply";
+import type { ReplyTimes } from "@destiny/core/wire/clients/reply-times";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { BearerToken } from "../http/bearer-token.ts";
 import type { GatewayTls } from "../http/gateway-tls.ts";
 import type { IdempotencyKeys } from "../idempotency/idempotency-keys.ts";
 import type { KeyedCommands } from "../idempotency/keyed-commands.ts";
 import type { ClientRelays } from "../relay/client-relays.ts";
+import type { CallTrace } from "./call-trace.ts";
 import type { EventStreams } from "./event-streams.ts";
 import type { GatewayEvents } from "./gateway-events.ts";
 import type { CallerSealing } from "./gateway-sealing.ts";
@@ -24,6 +26,7 @@ export interface GatewayReply {
   readonly seq: number;
   /** The index of the operation's batch within slot `seq`. */
   readonly entry: number;
+  readonly times?: ReplyTimes | undefined;
 }
 
 /** The reply to a call for a receipt. */
@@ -142,6 +145,8 @@ export interface RouteContext {
   readonly keyed?: KeyedCommands;
   /** Present for a request for a receipt. Takes the reply to each operation. */
   readonly onReceipt?: (reply: ReceiptReply) => void;
+  /** Takes each call, for the headers of the response. */
+  readonly trace?: CallTrace;
   /** Present if the backend's key is certified: the id of its user. */
   readonly user?: Digest | undefined;
   readonly backend: GatewayBackend;

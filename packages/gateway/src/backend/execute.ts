@@ -18,10 +18,11 @@ export function executeOutcome(
   body: Uint8Array,
   context: RouteContext,
 ): Promise<Executed> {
-  return submit(kind, body, context).then((reply) => ({
-    outcome: reply.outcome,
-    headers: headersOf(reply, context),
-  }));
+  context.trace?.onSent(context.backend.service().caller, kind, body);
+  return submit(kind, body, context).then((reply) => {
+    context.trace?.onAnswered(reply.times);
+    return { outcome: reply.outcome, headers: headersOf(reply, context) };
+  });
 }
 
 /** As {@link executeOutcome}, and rejects with an {@link HttpError} if the operation has failed. */
@@ -30,9 +31,9 @@ export function execute(
   body: Uint8Array,
   context: RouteContext,
 ): Promise<Pick<Executed, "headers"> & { readonly result: Uint8Array }> {
-  return submit(kind, body, context).then((reply) => {
-    if (!reply.outcome.ok) throw httpErrorOfOutcome(reply.outcome);
-    return { result: reply.outcome.result, headers: headersOf(reply, context) };
+  return executeOutcome(kind, body, context).then(({ outcome, headers }) => {
+    if (!outcome.ok) throw httpErrorOfOutcome(outcome);
+    return { result: outcome.result, headers };
   });
 }
 

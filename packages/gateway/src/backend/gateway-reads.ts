@@ -3,6 +3,7 @@ import { PROCESS_READS } from "@destiny/client/reads/process-reads";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { asError } from "@destiny/core/kernel/thrown";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
+import type { RunObserver } from "@destiny/core/replica/base/request-observer";
 import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
 import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
 import {
@@ -14,7 +15,7 @@ import {
 import { sourceOf } from "@destiny/system/network/source";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import { HttpError, RETRY_HEADERS } from "../http/http-error.ts";
-import type { Reads } from "./backend.ts";
+import type { GatewayReply, Reads } from "./backend.ts";
 import { WriteTokens } from "./write-tokens.ts";
 
 /** A barrier waits for at most this many turns of the event loop that each bring further reads. */
@@ -31,6 +32,8 @@ export interface GatewayReadsOptions extends Pick<StateReadsOptions, "caller" | 
   ) => Promise<StateAnswer>;
   /** The deadline of a barrier. No read has a longer one. */
   readonly deadlineMillis: number;
+  /** Begins to measure a read. `end` gives its times if the replica's state has answered it. */
+  readonly measure?: (query: Uint8Array) => { observer: RunObserver; end(): GatewayReply["times"] };
 }
 
 /** Runs the core's {@link StateReads} on timers and promises, and turns its refusals into HTTP errors. */
@@ -62,17 +65,25 @@ export class GatewayReads implements Reads {
     deadlineMillis: number,
     localAfter: OrderPosition | null,
     address?: string,
-  ): Promise<StateAnswer> {
+  ): Promise<GatewayReply> {
+    const measured = this.#options.measure?.(operation);
     this.#ticker ??= setInterval(() => this.#tick(), READ_TICK_MILLIS).unref();
     return new Promise((resolve, reject) => {
       const settle = (result: ReadResult): void => {
         count(result);
-        if (result.type === "answered") resolve(result.answer);
+        if (result.type === "answered") resolve({ times: measured?.end(), ...result.answer });
         else if (result.type === "needs order") resolve(this.#options.execute(operation, result.millisLeft));
         else if (result.type === "failed") reject(result.error);
         else reject(this.#refusal(result.type, localAfter));
       };
-      this.#reads.open({ operation, localAfter, address, deadlineMillis, settle });
+      this.#reads.open({
+        operation,
+        localAfter,
+        address,
+        deadlineMillis,
+        observer: measured?.observer,
+        settle,
+      });
     });
   }
 

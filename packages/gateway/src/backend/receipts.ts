@@ -16,10 +16,10 @@ export function receiptIssuer(client: Client): GatewayBackend["executeForReceipt
       throw new HttpError(501, "unsupported", `${message} Nothing has executed.`);
     }
     const receipt = { isWanted: true, refusal: undefined, isSent: false };
-    const { reply } = await client.calls.execute(operation, { deadlineMillis, receipt });
+    const { reply, times } = await client.calls.execute(operation, { deadlineMillis, receipt });
     const outcome = present(reply.outcomes[0], "an outcome");
     const { seq, entry } = outcome.first ?? reply;
-    if (isKeyRefusal(outcome)) return { outcome, seq, entry };
+    if (isKeyRefusal(outcome)) return { outcome, seq, entry, times };
     // An outcome without a stamp means that the replicas had no agreed time, and have not run the operation.
     if (outcome.stamp === undefined) {
       const reason = (!outcome.ok && outcome.text) || "the replicas have not stamped the call";
@@ -31,6 +31,6 @@ export function receiptIssuer(client: Client): GatewayBackend["executeForReceipt
       operation[0] === OperationKind.Keyed
         ? encodeOperation(OperationKind.Command, decodeKeyedCommand(operation).body)
         : operation;
-    return { outcome, seq, entry, receipt: toReceipt(toHex(client.cluster.cluster), call, proven) };
+    return { outcome, seq, entry, times, receipt: toReceipt(toHex(client.cluster.cluster), call, proven) };
   };
 }

@@ -32,8 +32,9 @@ interface VerifiedReadsOptions {
 }
 
 /** One operation's part of a verified reply. */
-export function replyOf({ reply, position }: Executed): GatewayReply {
-  return { outcome: present(reply.outcomes[position], "an outcome"), seq: reply.seq, entry: reply.entry };
+export function replyOf({ reply, position, times }: Executed): GatewayReply {
+  const { outcomes, seq, entry } = reply;
+  return { outcome: present(outcomes[position], "an outcome"), seq, entry, times };
 }
 
 /**

@@ -31,8 +31,9 @@ export class CrossOrigin {
     return {
       ...depends,
       "Access-Control-Allow-Origin": origin,
+      "Timing-Allow-Origin": origin,
       "Access-Control-Expose-Headers":
-        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, Destiny-Version, Destiny-Cursor, ETag, Idempotent-Replayed, Destiny-Call-Id, Accept-Ranges, Content-Range, Content-Disposition",
+        "Destiny-Seq, Destiny-Entry, Destiny-Token, Destiny-Relay, Destiny-Caller, Destiny-Version, Destiny-Cursor, ETag, Idempotent-Replayed, Destiny-Call-Id, Server-Timing, Accept-Ranges, Content-Range, Content-Disposition",
     };
   }
 

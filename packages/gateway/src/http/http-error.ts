@@ -47,9 +47,9 @@ export class HttpError extends Error {
     return { error: { code: this.code, message: this.message, ...this.#details } };
   }
 
-  /** Adds a header to the response. */
-  withHeader(name: string, value: string): this {
-    this.headers = { ...this.headers, [name]: value };
+  /** Adds headers to the response. */
+  withHeaders(headers: Readonly<Record<string, string>>): this {
+    this.headers = { ...this.headers, ...headers };
     return this;
   }
 

@@ -1,12 +1,14 @@
 import type { LinkUser } from "@destiny/client/links/link-user";
 import { encodeNotice } from "@destiny/core/wire/clients/client-link";
-import { encodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
+import { encodeClientMessage, encodeReplicaMessage } from "@destiny/core/wire/clients/client-protocol";
+import { encodeReadReply } from "@destiny/core/wire/clients/client-reads";
 import {
   encodeBroken,
   encodeRelayed,
   HANG_UP,
   SIGNS_HELLOS,
   TAKES_REPORTS,
+  TAKES_TIMES,
 } from "@destiny/core/wire/clients/relayed";
 import { encodeChallenge, encodeSignedHello } from "@destiny/core/wire/clients/signed-hello";
 import { DecodeError } from "@destiny/core/wire/reader";
@@ -90,6 +92,22 @@ test("a page gets reports of the queue", () => {
   const { owner, events } = scene();
   events.notice(0, notice);
   expect(owner.write).toHaveBeenLastCalledWith(encodeRelayed({ replica: 0, message: encodeNotice(notice) }));
+});
+
+test("only a page that has asked for the times of its calls gets them", () => {
+  const { owner, events, send } = scene();
+  const times = { admission: 1, order: 2, execution: 3, run: 3, longRuns: undefined };
+  const reply = { type: "plain", client, timestamp: 7, seq: 1, entry: 0, results: [], times } as const;
+  const read = { client, id: 1, outcome: { question: hello, answer: hello, certificate: hello, times } };
+  for (const takesTimes of [false, true]) {
+    if (takesTimes) send(TAKES_TIMES);
+    events.message(0, reply);
+    events.read?.(0, read);
+    const messages = [encodeReplicaMessage(reply, takesTimes), encodeReadReply(read, takesTimes)];
+    expect(owner.write.mock.calls.slice(-2)).toEqual(
+      messages.map((message) => [encodeRelayed({ replica: 0, message })]),
+    );
+  }
 });
 
 test("a page that does not ask for reports gets no link, and is told the oldest accepted version", () => {

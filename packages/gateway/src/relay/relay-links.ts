@@ -12,6 +12,7 @@ import {
   HANG_UP,
   type Relayed,
   TAKES_REPORTS,
+  TAKES_TIMES,
 } from "@destiny/core/wire/clients/relayed";
 import {
   decodeChallenge,
@@ -53,6 +54,7 @@ export class RelayLinks {
   readonly #unreached = new Set<ReplicaId>();
   /** A page that has not announced this would repeat its late requests instead of inquiring. */
   #takesReports = false;
+  #takesTimes = false;
   #hangUpsPaidAt = 0;
   /** The most links that the page has had at once. */
   #linksMost = 1;
@@ -70,6 +72,7 @@ export class RelayLinks {
     if (replica === HANG_UP) return this.#hangUp(new Reader(message).u16());
     this.#takesReports ||= replica === TAKES_REPORTS;
     if (!this.#takesReports) return this.#owner.end(`the page's ${OLD_LIBRARY}`);
+    this.#takesTimes ||= replica === TAKES_TIMES;
     if (!this.#links.has(replica)) this.#dial(replica);
     if (message.length === 0) return;
     const answer = decodeChallenge(message);
@@ -140,8 +143,8 @@ export class RelayLinks {
           pass(encodeBroken(message));
         },
         notice: (_, notice) => pass(encodeNotice(notice)),
-        message: (_, reply) => pass(encodeReplicaMessage(reply)),
-        read: (_, reply) => pass(encodeReadReply(reply)),
+        message: (_, reply) => pass(encodeReplicaMessage(reply, this.#takesTimes)),
+        read: (_, reply) => pass(encodeReadReply(reply, this.#takesTimes)),
       },
     });
     if (link === null) return;

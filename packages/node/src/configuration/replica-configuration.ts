@@ -29,7 +29,10 @@ export { FILES };
 
 /** A replica's complete configuration, read from its folder and checked for consistency. */
 export interface ReplicaConfiguration
-  extends Pick<ReplicaSettings, "listen" | "origins" | "trustedProxies" | "logLevel" | "limits"> {
+  extends Pick<
+    ReplicaSettings,
+    "listen" | "origins" | "trustedProxies" | "logLevel" | "slowCallMillis" | "limits"
+  > {
   /** The replica's folder, absolute. */
   readonly directory: string;
   /** The replica's position in `genesis`. */
@@ -142,6 +145,7 @@ export function configurationIn(
     externalSigner: self.signer.external && externalSignerIn(directory, keys, settings.signerAddress),
     signerDirectory: resolve(directory, settings.signer),
     logLevel: settings.logLevel,
+    slowCallMillis: settings.slowCallMillis,
     limits: settings.limits,
     tlsKeyPem: readTlsKey(join(keys, FILES.tlsKey), self),
   };

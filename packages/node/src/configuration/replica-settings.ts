@@ -102,6 +102,8 @@ export interface ReplicaSettings {
   readonly signerAddress?: HostPort | undefined;
   /** The least severe level that is logged. */
   readonly logLevel: LogLevel;
+  /** A call that spends this long at the replica is [logged](../monitoring.md#a-slow-call). The default is 1,000. */
+  readonly slowCallMillis?: number | undefined;
   /** Resource limits of this replica. */
   readonly limits: ReplicaLimits;
 }
@@ -178,6 +180,8 @@ const PROXIES_MAX = 64;
 
 const networkShape = z.string().refine(isNetwork, "must be an IP address, or a network such as 10.0.0.0/8");
 
+const SLOW_CALL_RANGE = "must be a whole number from 0 to 3600000";
+
 /** The schema of `replica.json`. The reference takes ranges and defaults from it. @public */
 export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   format: z.literal([1, SETTINGS_FORMAT], "must be 1 or 2: a later program made this file"),
@@ -204,6 +208,7 @@ export const settingsShape: z.ZodType<ReplicaSettings> = z.strictObject({
   signer: pathShape,
   signerAddress: hostPort.optional(),
   logLevel: z.enum(["fatal", "error", "warn", "info", "debug", "trace", "silent"]),
+  slowCallMillis: z.int(SLOW_CALL_RANGE).min(0, SLOW_CALL_RANGE).max(3_600_000, SLOW_CALL_RANGE).optional(),
   limits: limitsShape.default(DEFAULT_REPLICA_LIMITS),
 });
 

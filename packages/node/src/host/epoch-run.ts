@@ -4,6 +4,7 @@ import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
+import { repliesOf } from "@destiny/core/parameters";
 import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
 import { Learner } from "@destiny/core/replica/machine/learner";
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
@@ -29,6 +30,7 @@ import { decodeDescription } from "../genesis/description.ts";
 import { firstStateOf } from "../genesis/epoch.ts";
 import { type Genesis, parametersOf, preambleOf } from "../genesis/genesis.ts";
 import { canReadmit } from "../genesis/open-schemes.ts";
+import type { CallTimer } from "../observability/call-timer.ts";
 import type { DiskSpace } from "../observability/disk-space.ts";
 import { DiskWatch } from "../observability/disk-watch.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
@@ -73,6 +75,7 @@ export interface SharedParts extends HostOptions {
   readonly disk: Disk;
   readonly port: ClientPort;
   readonly localClients: LocalClients;
+  readonly callTimer: CallTimer;
   readonly backend: BlsBackend;
   readonly threads: JobThreads;
   readonly signatures: SignatureVerifier;
@@ -297,7 +300,7 @@ export class EpochRun {
 
   async #replicaFactory(): Promise<(outbox: Outbox) => Replica> {
     const { configuration, epoch } = this;
-    const { disk, known, services, observerOf, localClients, log, fail, hasFailed } = this.shared;
+    const { disk, known, services, observerOf, localClients, callTimer, log, fail, hasFailed } = this.shared;
     const { store, signer } = disk;
     if (configuration.externalSigner !== undefined)
       this.#approvals = new OwnApprovals(configuration, signer.description);
@@ -313,6 +316,7 @@ export class EpochRun {
     };
     const checked = openReplayCheck(life, configuration, { store, service: services.open(epoch), log });
     const { ordering, replies } = loadedProtocolOf(epoch);
+    callTimer.answersAll = repliesOf({ replies }, parametersOf(epoch)) === "plain";
     this.#diskWatch = new DiskWatch({ ...configuration, store, log });
     life.onStop(async () => this.#diskWatch?.stop());
     const options = {
@@ -327,7 +331,7 @@ export class EpochRun {
       needsPlainReplies: (client: Digest) => localClients.trusts(client),
       ...executionOptionsOf(epoch),
       ...timeOptionsOf(log),
-      ...this.shared.serviceLog?.follow(checked.wasExecuted, epoch.service?.version),
+      ...callTimer.observing(this.shared.serviceLog?.follow(checked.wasExecuted, epoch.service?.version)),
       lastCalls: checked.lastCalls,
       links: this.links,
       readCounts: this.shared.recorder.readCounts,
@@ -378,6 +382,7 @@ export class EpochRun {
       verifier,
       recorder,
       threads: this.shared.threads,
+      callTimer: this.shared.callTimer,
       store: disk.store,
       hash: valueHash(),
       failed: fail,

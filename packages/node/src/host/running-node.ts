@@ -19,7 +19,9 @@ import { removeMachine } from "../configuration/removal.ts";
 import { configurationIn, type ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { coresOfProcess, defaultThreads } from "../configuration/thread-count.ts";
 import type { Genesis } from "../genesis/genesis.ts";
+import { CallTimer } from "../observability/call-timer.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
+import { SlowCallLog } from "../observability/slow-call-log.ts";
 import type { ClientPort } from "../transport/clients/client-port.ts";
 import { Backfill } from "./backfill/backfill.ts";
 import { BackfillServer } from "./backfill/backfill-server.ts";
@@ -66,6 +68,7 @@ export class RunningNode implements RunningReplica {
   readonly ended: Promise<Ending>;
   readonly epochs: EpochSource;
   readonly localClients: LocalClients = new LocalClients();
+  readonly callTimer: CallTimer;
   readonly #options: HostOptions;
   readonly #knownEpochs: KnownEpochs;
   readonly #backend: BlsBackend;
@@ -113,6 +116,9 @@ export class RunningNode implements RunningReplica {
     this.#options = { ...options, stopping };
     this.#backfill = new Backfill({ ...options, stopping });
     this.#refusals = new Refusals(options.log);
+    this.callTimer = new CallTimer(new SlowCallLog(options.log, configuration.slowCallMillis));
+    const sweeps = setInterval(() => this.callTimer.sweep(), 1_000).unref();
+    this.#stopList.onStop(async () => clearInterval(sweeps));
     const known = new KnownEpochs(configuration.directory, configuration.epochs);
     this.#knownEpochs = known;
     this.failed = new Promise((resolve) => {
@@ -302,6 +308,7 @@ export class RunningNode implements RunningReplica {
       threads: this.#threads,
       signatures: this.#signatures,
       localClients: this.localClients,
+      callTimer: this.callTimer,
       fail: this.#onFailure,
       hasFailed: () => this.#hasFailed,
     };

@@ -3,6 +3,7 @@ import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
 import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
+import type { CallTimer } from "../observability/call-timer.ts";
 import type { NodeStatus } from "../observability/node-status.ts";
 import type { LocalClients } from "./local-clients.ts";
 
@@ -20,6 +21,7 @@ export interface RunningReplica {
   readonly epochs: EpochSource;
   /** Opens links for the clients in this process. */
   readonly localClients: Pick<LocalClients, "open">;
+  readonly callTimer: Pick<CallTimer, "beginRead">;
   /** Resolves when the machine has nothing more to do, and must be stopped. */
   readonly ended: Promise<Ending>;
   /**

@@ -19,7 +19,7 @@ export function timeWarningsOf(statuses: readonly StatusReport[]): string[] {
     ...warning(
       ({ clocksDisagree }) => Number(clocksDisagree),
       () =>
-        "The clocks disagree, so commands that read the time wait. While a service has scheduled commands, all its calls wait. Check NTP on every machine.",
+        "The clocks disagree, so commands that read the time wait. While a service has scheduled commands, all its calls wait. Overloaded replicas cause this too, because they read their clocks late: check the load, and then NTP, on every machine.",
     ),
     ...warning(
       ({ jumpMillis }) => jumpMillis,

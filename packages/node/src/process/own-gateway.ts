@@ -206,6 +206,7 @@ function createBackend(
     // Half of the requests remain for other work while local reads wait for the replica.
     waitingMax: Math.ceil(limits.httpCommandsMax / 2),
     source: () => replica.queries,
+    measure: (query) => replica.callTimer.beginRead(() => [query]),
     execute: (operation, millis, resultBytesMax) => backend.execute(operation, millis, false, resultBytesMax),
   });
   const backend: ReplicaBackend = {

@@ -166,6 +166,25 @@ test("the trial of an endless conversion ends, whether or not the loop reads the
   }
 });
 
+test("a trial that has lacked the processor is repeated, and is no endless loop", () => {
+  let isStarved = true;
+  const starved = defineService({
+    name: "stock",
+    version: 2,
+    commands: {},
+    previous: v1,
+    convertsFrom: 1,
+    collections: { items: collection<number>() },
+    convert() {
+      if (!isStarved) return;
+      isStarved = false;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10_000);
+    },
+  });
+  expect(tryConversion(new Convertible(v1.create(), [v1, starved]), "2", 200)).toBeNull();
+  expect(isStarved).toBe(false);
+});
+
 test("the trial of a slow conversion is limited by its entries, not by its time", () => {
   const trialOf = (count: number): string | null => {
     const slow = defineService({

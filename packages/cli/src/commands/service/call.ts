@@ -63,8 +63,8 @@ async function call(name: string, json: string | undefined, options: CallOptions
     const explained = isUnknown(cause) ? new UsageError(await explainUnknownCall(name, options)) : error;
     if (options.json && cause instanceof DestinyError) {
       const { message } = explained === error ? cause : (explained as Error);
-      const { code, mayHaveExecuted, refusal, versions, callId } = cause;
-      await writeJson({ error: { code, message, mayHaveExecuted, refusal, versions, callId } }, 2);
+      const { code, mayHaveExecuted, refusal, versions, callId, timing } = cause;
+      await writeJson({ error: { code, message, mayHaveExecuted, refusal, versions, callId, timing } }, 2);
     }
     throw explained;
   }

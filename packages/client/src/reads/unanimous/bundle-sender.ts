@@ -161,8 +161,8 @@ export class BundleSender {
   ): Vouched | ReadReason {
     if (outcome === ReadRefusal.Busy) return "busy";
     if (outcome === ReadRefusal.Unsupported) return "unsupported";
-    const answer =
-      typeof outcome === "object" && unlessMalformed(() => decodeBundleAnswer(outcome.answer, digestOf));
+    if (typeof outcome === "number") return "refused";
+    const answer = unlessMalformed(() => decodeBundleAnswer(outcome.answer, digestOf));
     if (!answer) return "refused";
     if (answer.newRuns.length > 0) {
       this.#orderBarrier(answer.newRuns);
@@ -170,7 +170,8 @@ export class BundleSender {
     }
     if (answer.vouches.length === 0) return "query";
     const vouched = verifyVouches(answer, { caller: this.client.id, bundle }, signatures);
-    return vouched !== null && (vouched.isConfirmed || !needsPosition) ? vouched : "refused";
+    if (vouched === null || (needsPosition && !vouched.isConfirmed)) return "refused";
+    return { times: outcome.times, ...vouched };
   }
 
   #count(replica: ReplicaId, began: number, queries: number, outcomes: Vouched["outcomes"]): void {

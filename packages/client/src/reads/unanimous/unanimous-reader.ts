@@ -236,7 +236,7 @@ export class UnanimousReader {
     const outcome = shared.ok && lane === "commands" ? { ...shared, result: shared.result.slice() } : shared;
     const client = this.#sender.client.id;
     const reply = { client, timestamp: 0, seq, entry, outcomes: [outcome], proof: null };
-    call.resolve({ reply, position: 0, vouched: { evidence: states.evidence, index } });
+    call.resolve({ reply, position: 0, vouched: { evidence: states.evidence, index }, times: states.times });
   }
 
   /** Orders a read, on an ordered connection with all others. */

@@ -223,7 +223,7 @@ export class BundlingLane extends Lane<OperationCall> {
       if (call.isSettled || isReturned(outcome)) continue;
       const isLarge = outcome?.ok === false && calls.length > 1 && needsOwnRequest(outcome.text);
       call.isSettled = !(isLarge && this.#mayRepeat(calls.slice(index), after));
-      if (call.isSettled) call.resolve({ reply, position });
+      if (call.isSettled) call.resolve({ reply, position, times: sent.submission.times });
       else large.push(call);
     }
     for (const call of large) call.resultBytes = LIMITS.largeBytesMax;

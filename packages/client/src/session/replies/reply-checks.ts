@@ -36,5 +36,6 @@ export function countPlainReply(
   // A receipt needs a certificate. The replicas make one when the request is repeated.
   if (!plainReplies && reply.results.some(isStamped)) return false;
   if (port.trusts?.(from) === true) return true;
-  return submission.reply(from, digestOf(encodeReplicaMessage(reply))) >= faults.oneCorrect;
+  // Each replica has its own times.
+  return submission.reply(from, digestOf(encodeReplicaMessage(reply, false))) >= faults.oneCorrect;
 }

@@ -7,6 +7,7 @@ import {
   type RefusalCode,
   sameBytes,
 } from "@destiny/core/wire/clients/reply";
+import type { ReplyTimes } from "@destiny/core/wire/clients/reply-times";
 import type { Request } from "@destiny/core/wire/clients/request";
 import type { ResultBudget } from "@destiny/core/wire/clients/result-budget";
 import type { ReceiptOption } from "./receipt-option.ts";
@@ -43,6 +44,8 @@ export class Submission {
   inquiredAt: Set<ReplicaId> | null = null;
   /** Whether a replica has sent a reply, accepted or not. */
   hasReply = false;
+  /** What the coordinator has measured, or else the first replica that has told its times. */
+  times: ReplyTimes | undefined = undefined;
   /** Whether a replica has sent a refusal that others must confirm. */
   isDisputed = false;
   /** Index of the request among all requests that this client has signed. Not valid before signing. */
@@ -106,6 +109,12 @@ export class Submission {
     return results.length === this.operations.length && (digest === this.digest || !hasSession(client));
   }
 
+  /** Notes a reply that {@link matches}, whether it will be accepted or not. */
+  onReply({ times }: PlainReply | ProvenReply, isFromCoordinator: boolean): void {
+    this.hasReply = true;
+    this.times = isFromCoordinator ? (times ?? this.times) : (this.times ?? times);
+  }
+
   /** Discards a skipped request, so that the submission counts as not sent. */
   unsign(): void {
     this.message = null;
@@ -121,6 +130,7 @@ export class Submission {
     this.sentOn = [];
     this.inquiredAt = null;
     this.hasReply = false;
+    this.times = undefined;
     this.isDisputed = false;
   }
 

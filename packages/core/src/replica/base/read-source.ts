@@ -1,5 +1,6 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { CertifiedRead, ReadRefusal } from "../../wire/clients/client-reads.ts";
+import type { RunObserver } from "./request-observer.ts";
 
 /** What a certified read is about. The topic is part of the signed statement. */
 export const ReadTopic = {
@@ -70,6 +71,8 @@ export interface ClientRead {
   readonly client: Digest;
   readonly topic: number;
   readonly request: Uint8Array;
+  /** Only for a bundle of queries. */
+  readonly observer?: RunObserver | undefined;
   /** Takes the answer or a refusal, once unless the read {@link staysOpen}. Must not call the replica. */
   readonly reply: (outcome: CertifiedRead | ReadRefusal) => void;
 }

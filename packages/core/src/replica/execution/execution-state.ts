@@ -45,6 +45,7 @@ type OptionalOption =
   | "onUserCall"
   | "onResults"
   | "observer"
+  | "requestObserver"
   | "evicted"
   | "taken"
   | "onScheduledFailure"
@@ -204,6 +205,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     replies,
     explainsFailures,
     observer,
+    requestObserver: options.requestObserver,
     evicted,
     taken,
     onCall,

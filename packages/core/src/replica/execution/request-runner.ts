@@ -10,6 +10,7 @@ import { outcomeOfUserRefusal } from "../../wire/clients/user-refusal.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { isBatchReading, subjectOf } from "../../wire/peers/batch-reading.ts";
 import { readingOf } from "../../wire/peers/clock-reading.ts";
+import type { RequestObserver } from "../base/request-observer.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
 import type { ClientChange } from "../state/members/client-change.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
@@ -34,6 +35,7 @@ export interface RequestRunnerOptions extends Omit<TaskParts, "operations" | "ep
    * must not be proposed again.
    */
   readonly taken?: ((client: Digest, timestamp: number) => void) | undefined;
+  readonly requestObserver?: RequestObserver | undefined;
 }
 
 /** A request with the encoded outcome of each of its operations. */
@@ -328,10 +330,13 @@ export class RequestRunner {
     // A returned request takes room in the log, so it waits for its turn like any other.
     if (allowance > 0 && budget?.follows === true && !this.#options.clients.isWithinBudget(request.client))
       return "exceeded";
+    const observer = this.#options.requestObserver?.runOf(request);
+    observer?.onRunning(caller, request.count);
     const awaited = this.#operations.run(operations, occasion, results, {
       workMax: allowance > 0 ? allowance + freeWork : 0,
       budget,
     });
+    observer?.onStopped();
     const { units } = this.#operations.work;
     if (units > freeWork) turns?.charge(caller, units - freeWork);
     this.#addWork(units - freeWork);

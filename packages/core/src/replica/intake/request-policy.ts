@@ -6,6 +6,7 @@ import type { Parameters } from "../../parameters.ts";
 import type { Callers } from "../../wire/clients/accounts.ts";
 import { RefusalCode, type Reply } from "../../wire/clients/reply.ts";
 import type { Request } from "../../wire/clients/request.ts";
+import type { RequestObserver } from "../base/request-observer.ts";
 import { type Executor, lastOrdered } from "../execution/executor.ts";
 import type { AgreedTime } from "../execution/time/agreed-time.ts";
 import type { WorkTurns } from "../execution/time/work-turns.ts";
@@ -33,6 +34,7 @@ export interface RequestParts extends Callers {
   readonly links?: Pick<PeerLinks, "now"> | undefined;
   /** Sends a client its notice, with the gate's answer if the client has asked. */
   readonly tell?: (client: Digest, uploadWait?: Micros) => void;
+  readonly requestObserver?: RequestObserver | undefined;
 }
 
 /** Decides from the executed state whether a request may still be ordered, and which replica proposes it. */

@@ -10,6 +10,7 @@ import type { Outcome } from "../../wire/clients/reply.ts";
 import { VOUCHING_MEMBERS_MAX } from "../../wire/clients/unanimous-reads.ts";
 import { END_OF_SLOT, isBefore, type OrderPosition, START } from "../base/order-position.ts";
 import type { ReadCounts } from "../base/read-plan.ts";
+import type { RunObserver } from "../base/request-observer.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { DownloadRefusal } from "../execution/attachment-runner.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
@@ -37,6 +38,7 @@ export interface StateQuery {
   readonly after: OrderPosition;
   /** A local read needs no quorum, so a cache in the service does not make it ordered. */
   readonly isLocal?: boolean;
+  readonly observer?: RunObserver | undefined;
   /** Gets null if the query needs what only a slot gives: the agreed time, an id or random numbers. */
   reply(answer: StateAnswer | null): void;
 }
@@ -278,7 +280,9 @@ export class StateQueries {
 
   #answer(query: StateQuery): void {
     const { seq, entry } = this.#position;
+    query.observer?.onRunning(query.caller, 1);
     const borrowed = this.#run(query);
+    query.observer?.onStopped();
     // The result is copied, because a service may use its buffer again before the answer has left.
     const outcome =
       borrowed?.ok === true ? { ok: true as const, result: new Uint8Array(borrowed.result) } : borrowed;

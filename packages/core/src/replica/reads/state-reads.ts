@@ -37,6 +37,7 @@ export interface StateRead {
   readonly deadlineMillis: number;
   /** Where a local read comes from. Each address has a share of the places for waiting reads. */
   readonly address?: string | undefined;
+  readonly observer?: StateQuery["observer"];
   /** Called once. */
   readonly settle: (result: ReadResult) => void;
 }
@@ -107,6 +108,7 @@ export class StateReads {
       operation,
       after: localAfter ?? START,
       isLocal: way === "local",
+      observer: read.observer,
       reason,
       ageMillis: 0,
       askedAtMillis: null,

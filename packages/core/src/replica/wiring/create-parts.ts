@@ -122,7 +122,7 @@ export function createCheckpointer(
 
 /** The notices are made after the handler. */
 export function createHandler(
-  { self, parameters, outbox, port, links, callerOf }: ReplicaContext,
+  { self, parameters, outbox, port, links, callerOf, requestObserver }: ReplicaContext,
   { clients, executor, time, turns, epoch, users }: ExecutionState,
   { orderer, proofs }: Pick<Parts, "orderer" | "proofs">,
   notices: () => ClientNotices,
@@ -141,6 +141,7 @@ export function createHandler(
     users,
     orderer,
     proofs,
+    requestObserver,
     tell: (client, uploadWait) => notices().send(client, uploadWait === undefined ? {} : { uploadWait }),
     reply: (reply) => outbox.push({ type: "reply", reply }),
   });

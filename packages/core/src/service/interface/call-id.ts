@@ -10,6 +10,7 @@ const FNV_PRIME = 0x0100_0193;
 export function callIdOf(caller: string, body: Uint8Array): string {
   let sum = FNV_OFFSET;
   for (let at = 0; at < caller.length; at += 1) sum = Math.imul(sum ^ caller.charCodeAt(at), FNV_PRIME);
-  for (const byte of body.subarray(0, BYTES_MAX)) sum = Math.imul(sum ^ byte, FNV_PRIME);
+  const length = Math.min(body.length, BYTES_MAX);
+  for (let at = 0; at < length; at += 1) sum = Math.imul(sum ^ (body[at] as number), FNV_PRIME);
   return (sum >>> 0).toString(16).padStart(8, "0");
 }

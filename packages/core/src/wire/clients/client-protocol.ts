@@ -9,6 +9,7 @@ import { Writer } from "../writer.ts";
 import { type ClientId, hasSession, readClient, writeClient } from "./client-id.ts";
 import { type PlainReply, type ProvenReply, type Refusal, RefusalCode, type Reply } from "./reply.ts";
 import { readPlace, writePlace } from "./reply-place.ts";
+import { readTimes, writeTimes } from "./reply-times.ts";
 import { Request } from "./request.ts";
 
 /**
@@ -121,15 +122,18 @@ function readInquiry(input: Reader): Inquiry {
   return length > 0 ? inquiry : { ...inquiry, uploadBytes: Math.min(input.u32(), LIMITS.largeBytesMax) };
 }
 
-export function encodeReplicaMessage(message: ReplicaMessage): Uint8Array {
+/** Without `takesTimes`, the bytes are those that `destiny-client/7` knows, and that all replicas send alike. */
+export function encodeReplicaMessage(message: ReplicaMessage, takesTimes = true): Uint8Array {
   const out = Writer.pooled(640).u8(PROTOCOL_VERSION);
   switch (message.type) {
     case "welcome":
       return out.u8(Kind.Welcome).u16(message.replica).u16(message.coordinator).finish();
     case "proven":
-      return writeProven(message, out.u8(Kind.Proven)).finish();
+      writeProven(message, out.u8(Kind.Proven));
+      return writeTimes(takesTimes ? message.times : undefined, out).finish();
     case "plain":
-      return writeResults(message.results, writeHead(message, out.u8(Kind.Plain))).finish();
+      writeResults(message.results, writeHead(message, out.u8(Kind.Plain)));
+      return writeTimes(takesTimes ? message.times : undefined, out).finish();
     case "refusal":
       return writeRefusal(message, out.u8(Kind.Refusal)).finish();
   }
@@ -200,7 +204,8 @@ function readPlain(input: Reader): PlainReply {
   const timestamp = input.u48();
   const seq = input.u48();
   const entry = input.u16();
-  return { type: "plain", client, timestamp, seq, entry, results: readResults(input), ...named };
+  const results = readResults(input);
+  return { type: "plain", client, timestamp, seq, entry, results, ...named, ...readTimes(input) };
 }
 
 function writeProven(reply: ProvenReply, out: Writer): Writer {
@@ -230,6 +235,7 @@ function readProven(input: Reader): ProvenReply {
     results: readResults(input),
     ...named,
     ...(isJoined && { isJoined }),
+    ...readTimes(input),
   };
 }
 

@@ -4,6 +4,7 @@ import { PROTOCOL_VERSION } from "../statement.ts";
 import { Writer } from "../writer.ts";
 import { type ClientId, readClient, writeClient } from "./client-id.ts";
 import { ANSWER_BYTES_MAX, QUESTION_BYTES_MAX } from "./read-messages.ts";
+import { type ReplyTimes, readTimes, writeTimes } from "./reply-times.ts";
 
 /** Kinds of frames for certified reads. They are sent only if TLS has negotiated `destiny-client/3`. */
 const Kind = { Read: 10, Cancel: 11, Answer: 12, Refusal: 13 } as const;
@@ -17,6 +18,8 @@ export interface CertifiedRead {
   readonly question: Uint8Array;
   readonly answer: Uint8Array;
   readonly certificate: Uint8Array;
+  /** Only for a bundle of queries. They are not signed. */
+  readonly times?: ReplyTimes | undefined;
 }
 
 /**
@@ -98,13 +101,15 @@ export function decodeReadMessage(frame: Uint8Array): ReadMessage {
   return message;
 }
 
-export function encodeReadReply(reply: ReadReply): Uint8Array {
+/** `takesTimes` is false for a recipient that does not know them. */
+export function encodeReadReply(reply: ReadReply, takesTimes = true): Uint8Array {
   const { outcome } = reply;
   if (typeof outcome === "number")
     return writeHeader(new Writer(HEADER_BYTES), Kind.Refusal, reply).u8(outcome).finish();
-  const { question, answer, certificate } = outcome;
+  const { question, answer, certificate, times } = outcome;
   const out = Writer.pooled(HEADER_BYTES + question.length + answer.length + certificate.length);
-  return writeHeader(out, Kind.Answer, reply).bytes(question).bytes(answer).bytes(certificate).finish();
+  writeHeader(out, Kind.Answer, reply).bytes(question).bytes(answer).bytes(certificate);
+  return writeTimes(takesTimes ? times : undefined, out).finish();
 }
 
 /** Returns null for any other frame of a replica, and throws `DecodeError` for a malformed reply. */
@@ -120,6 +125,7 @@ export function decodeReadReply(frame: Uint8Array): ReadReply | null {
           question: input.bytes(QUESTION_BYTES_MAX).slice(),
           answer: input.bytes(ANSWER_BYTES_MAX).slice(),
           certificate: input.bytes(LIMITS.certificateBytesMax).slice(),
+          ...readTimes(input),
         };
   input.end();
   return { client, id, outcome };

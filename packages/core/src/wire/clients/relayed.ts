@@ -90,6 +90,9 @@ export const HANG_UP: ReplicaId = 0xfffc;
  */
 export const TAKES_REPORTS: ReplicaId = 0xfffb;
 
+/** The recipient of the empty message by which a page asks for the times of its calls. Gateways of 0.9.0 ignore it. */
+export const TAKES_TIMES: ReplicaId = 0xfffa;
+
 /**
  * A relay's WebSocket. A page can set no header there, so it offers its hello and its token as subprotocols,
  * in hexadecimal. The gateway's first message is the relay's name. All other messages carry frames.

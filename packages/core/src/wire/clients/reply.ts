@@ -7,6 +7,7 @@ import type { Hash } from "../value.ts";
 import { Writer } from "../writer.ts";
 import { type ClientId, hasSession, writeClient } from "./client-id.ts";
 import type { ReplyPlace } from "./reply-place.ts";
+import type { ReplyTimes } from "./reply-times.ts";
 import { readUser, USER_BYTES_MAX, type User, writeUser } from "./user-id.ts";
 
 /** A replica's answer to a client's request. */
@@ -101,6 +102,7 @@ export interface ProvenReply extends ReplyPlace {
   /** The certificate over the Merkle root that is computed from `results` and `path`. */
   readonly aggregate: Uint8Array;
   readonly results: readonly Uint8Array[];
+  readonly times?: ReplyTimes | undefined;
 }
 
 /**
@@ -115,6 +117,7 @@ export interface PlainReply {
   readonly seq: SequenceNumber;
   readonly entry: number;
   readonly results: readonly Uint8Array[];
+  readonly times?: ReplyTimes | undefined;
 }
 
 /** The reasons for which a replica refuses a request. */

@@ -26,6 +26,7 @@ import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { IN_PLACE, type JobThreads } from "@destiny/system/threads/job-threads";
 import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
+import type { CallTimer } from "../../observability/call-timer.ts";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import type { StoredCheckpoint } from "../../store/state/checkpoint.ts";
 import type { Store } from "../../store/store.ts";
@@ -87,6 +88,7 @@ export interface ReplicaDriverOptions<R extends Driven> {
   readonly verifier: Verifier;
   readonly jobs: Omit<JobRunnerOptions, "complete" | "failed" | "recorder">;
   readonly recorder: HostRecorder;
+  readonly callTimer?: CallTimer;
   readonly reply: (reply: Reply) => void;
   readonly notify?: (notice: Notice) => void;
   readonly onEpoch?: ((news: EpochNews) => void) | undefined;
@@ -223,6 +225,7 @@ export class ReplicaDriver<R extends Driven> {
    * signature is valid.
    */
   submit(request: Request): MaybePromise<boolean> {
+    this.#options.callTimer?.onArrived(request);
     return this.#intake.submit(request);
   }
 
@@ -236,6 +239,7 @@ export class ReplicaDriver<R extends Driven> {
 
   /** Passes a client's inquiry to the replica, after the requests that were submitted before it. */
   async inquire(inquiry: Inquiry): Promise<void> {
+    this.#options.callTimer?.onInquiry(inquiry);
     await this.#intake.drained();
     this.#step(() => this.replica.inquire?.(inquiry));
   }
@@ -269,7 +273,7 @@ export class ReplicaDriver<R extends Driven> {
 
   #openRead(read: ClientRead): void {
     if (read.topic !== ReadTopic.Unanimous) return this.#step(() => this.replica.reads?.open(read));
-    this.#unanimousReads.push(read);
+    this.#unanimousReads.push(this.#options.callTimer?.timedBundle(read) ?? read);
     this.#readDelivery.schedule();
   }
 
@@ -356,7 +360,7 @@ export class ReplicaDriver<R extends Driven> {
         return this.#jobs.certify(effect);
       case "reply":
         if (effect.reply.type === "refusal") this.#options.recorder.refused(effect.reply.code);
-        return reply(effect.reply);
+        return reply(this.#options.callTimer?.timedReply(effect.reply) ?? effect.reply);
       case "notice":
         return this.#options.notify?.(effect.notice);
       case "answer":

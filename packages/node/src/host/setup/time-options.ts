@@ -49,7 +49,9 @@ export function timeOptionsOf(log: HostLog, clock: () => number = Date.now): Tim
       const shownReadings = [...readings].map(
         ([replica, millis]) => `replica ${replica}: ${formatDate(millis)}`,
       );
-      const advice = "commands that need the time wait until the clocks are set right, for example by NTP";
+      // An overloaded replica reads its clock late, and its reading then looks like that of a wrong clock.
+      const advice =
+        "commands that need the time wait; either replicas are overloaded and read their clocks late, or the clocks need NTP";
       log("warn", "clocks disagree", { readings: shownReadings.sort().join(", "), advice });
     },
     onQueueBehind: behindLoggerOf(log, clock),

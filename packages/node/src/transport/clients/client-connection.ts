@@ -1,4 +1,5 @@
 import type { TLSSocket } from "node:tls";
+import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
 import { bindingOf } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/clients/client-link";
@@ -65,6 +66,8 @@ export class ClientConnection {
   account: string | undefined;
   /** What hellos are signed for. */
   readonly binding: Digest;
+  /** Whether replies may end with their times. */
+  readonly takesTimes: boolean;
   /** Frees the connection's place among the pending connections. */
   readonly endHandshake: () => void;
   /** Bytes of this connection's requests that are still being verified. */
@@ -87,6 +90,7 @@ export class ClientConnection {
     this.endHandshake = endHandshake;
     this.source = sourceOf(socket.remoteAddress ?? "");
     this.binding = bindingOf(socket);
+    this.takesTimes = socket.alpnProtocol === CLIENT_PROTOCOL;
     this.#socket = socket;
     this.#owner = owner;
     this.#parser = new FrameParser(HELLO_BYTES, (frame) => this.#onFrame(frame));

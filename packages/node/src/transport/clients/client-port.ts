@@ -2,7 +2,7 @@ import type { TLSSocket, TlsOptions } from "node:tls";
 import { TRANSFER_PROTOCOL } from "@destiny/client/attachments/transfer-messages";
 import { encodeEpochNotice } from "@destiny/client/epochs/epoch-notice";
 import { EPOCH_PROTOCOL } from "@destiny/client/epochs/epoch-page";
-import { CLIENT_PROTOCOL } from "@destiny/client/links/client-protocols";
+import { CLIENT_PROTOCOLS } from "@destiny/client/links/client-protocols";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { errorText } from "@destiny/core/kernel/thrown";
@@ -125,7 +125,8 @@ export class ClientPort {
       forget();
       if (!socket.destroyed) receiver(socket, admitted);
     });
-    if (socket.alpnProtocol === CLIENT_PROTOCOL) socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
+    if (CLIENT_PROTOCOLS.includes(socket.alpnProtocol || ""))
+      socket.write(encodeFrame(encodeEpochNotice(this.epoch)));
   }
 
   #report(fault: ClientFault): void {
@@ -136,7 +137,7 @@ export class ClientPort {
 /** The ALPN protocols in the order of preference. */
 const ALL_PROTOCOLS = [
   EPOCH_PROTOCOL,
-  CLIENT_PROTOCOL,
+  ...CLIENT_PROTOCOLS,
   EXPORT_PROTOCOL,
   BACKFILL_PROTOCOL,
   TRANSFER_PROTOCOL,

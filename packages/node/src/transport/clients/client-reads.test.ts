@@ -19,6 +19,7 @@ function open(isSigned = true) {
   const outcomes: unknown[] = [];
   const connection = {
     backlogBytes: 0,
+    takesTimes: false,
     send: (frame: Uint8Array) => void outcomes.push(decodeReadReply(frame)?.outcome),
   };
   const reads = new ClientReads({
@@ -55,3 +56,14 @@ test("a cancellation and the end of the connection free the replica, also during
   await checking;
   expect(waiting.size).toBe(0);
 });
+
+test.each([true, false])(
+  "an answer has its times only if the connection takes them: %s",
+  async (takesTimes) => {
+    const { reads, waiting, outcomes, connection } = open();
+    const timed = { ...PAGE, times: { admission: 1, order: 2, execution: 3, run: 3, longRuns: undefined } };
+    await reads.receive({ ...connection, takesTimes }, REQUEST);
+    for (const read of waiting) read.reply(timed);
+    expect(outcomes).toEqual([takesTimes ? timed : PAGE]);
+  },
+);

@@ -18,7 +18,7 @@ export const UNREAD_BYTES_MAX = 4_194_304;
 /** The same for reads without a slot: the pages of a long range are answered together. */
 const UNREAD_PAGES_BYTES_MAX = 11_534_336;
 
-type Connection = Pick<ClientConnection, "send" | "backlogBytes">;
+type Connection = Pick<ClientConnection, "send" | "backlogBytes" | "takesTimes">;
 
 /**
  * The open reads of each connection: passes them to the replica, sends their replies, and cancels them when
@@ -80,7 +80,8 @@ function createRead(message: ReadRequest, connection: Connection, entry: ReadEnt
     const isSlow = typeof given !== "number" && connection.backlogBytes > unreadMax;
     // A stream whose client has got `Busy` is acknowledged no more, and the replica then ends it.
     if (!staysOpen(topic, given)) entry.end();
-    connection.send(encodeReadReply({ client, id, outcome: isSlow ? ReadRefusal.Busy : given }), stream);
+    const outcome = isSlow ? ReadRefusal.Busy : given;
+    connection.send(encodeReadReply({ client, id, outcome }, connection.takesTimes), stream);
   };
   return { client: identityOf(client), topic, request, reply };
 }

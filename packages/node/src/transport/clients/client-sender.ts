@@ -38,12 +38,10 @@ export class ClientSender {
   send(client: ClientId, reply: Reply): void {
     // Anybody can forge a request, so only the connection that sent it is told.
     if (reply.type === "refusal" && reply.code === RefusalCode.BadSignature) return;
-    let encoded: Uint8Array | undefined;
     const isLate = isTimestampRefusal(reply);
     for (const access of this.#registry.of(client)) {
       if (isLate) this.sendNotice(access);
-      encoded ??= encodeReplicaMessage(reply);
-      access.connection.send(encoded, client);
+      access.connection.send(encodeReplicaMessage(reply, access.connection.takesTimes), client);
     }
   }
 

@@ -367,6 +367,19 @@ test("TLS 1.2 and other protocols are refused", async () => {
   expect(bed.faults).toEqual(["handshake", "handshake", "handshake"]);
 });
 
+test("a library of 0.9.0 gets a reply without the times that a later one gets", async () => {
+  const bed = await open();
+  const old = await new Guest(bed, { ALPNProtocols: ["destiny-client/7"] }).hello().welcome();
+  const later = await new Guest(bed, { ALPNProtocols: ["destiny-client/7", CLIENT_PROTOCOL] })
+    .hello()
+    .welcome();
+  const reply = { type: "plain", client: ALICE, timestamp: 7, seq: 1, entry: 0, results: [] } as const;
+  const timed = { ...reply, times: { admission: 1, order: 2, execution: 3, run: 3, longRuns: undefined } };
+  bed.server.send(ALICE, timed);
+  await until(() => old.messages.length === 2 && later.messages.length === 2);
+  expect([old.messages[1], later.messages[1]]).toEqual([reply, timed]);
+});
+
 test("a library that offers only old handshakes is refused, and counted as old", async () => {
   const bed = await open();
   const old = new Guest(bed, { ALPNProtocols: ["destiny-client/6", "destiny-client/1"] });

@@ -13,6 +13,8 @@ import { VIOLATION_GUARD } from "./violations.ts";
  * reads no entry at all is ended by force after twice this time.
  */
 const TRIAL_MILLIS_MAX = 1_000;
+/** A trial that lacks the processor gets at most this many times its time. */
+const STARVED_FACTOR_MAX = 16;
 /** A trial that reads a whole state has that time for each part of this size. */
 const TRIAL_BYTES = 1_048_576;
 /** Characters of an error's text that a report shows. */
@@ -69,7 +71,7 @@ export function tryCheck(attempt: (read: StoreRead) => void): string | null {
 
 function supervised<Result>(millis: number, attempt: (read: StoreRead) => Result): Result {
   for (let allowed = millis; ; allowed *= 2) {
-    const ended = attemptFor(allowed, attempt);
+    const ended = attemptFor(allowed, allowed < STARVED_FACTOR_MAX * millis ? millis / 2 : 0, attempt);
     if (ended !== null) return ended.result;
   }
 }
@@ -77,9 +79,14 @@ function supervised<Result>(millis: number, attempt: (read: StoreRead) => Result
 /**
  * Runs an attempt for a limited time. Returns null if the attempt was ended, but has read a new entry in the
  * second half of that time. A conversion may read only so many entries, so that cannot happen for ever.
- * Throws if the attempt was ended without such progress.
+ * Also returns null if it has had the processor for less than `busyMillisMin` since that read, as on an
+ * overloaded machine. Otherwise an attempt that was ended throws.
  */
-function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result): { result: Result } | null {
+function attemptFor<Result>(
+  millis: number,
+  busyMillisMin: number,
+  attempt: (read: StoreRead) => Result,
+): { result: Result } | null {
   const endless = new Error(
     "the conversion has not ended, and reads no further entries: end the endless loop",
   );
@@ -88,11 +95,15 @@ function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result
   const names = new Set<string>();
   let isReading = false;
   let progressMillis = 0;
+  let busyAtProgress = busyMillis();
   // The timeout that forces the end skips all `finally` blocks, and must not interrupt a read of the
   // replica's store. So reads are refused from half of that timeout on.
   const read: StoreRead = (run, name) => {
     const elapsed = clock() - start;
-    if (!names.has(name)) progressMillis = elapsed;
+    if (!names.has(name)) {
+      progressMillis = elapsed;
+      busyAtProgress = busyMillis();
+    }
     names.add(name);
     if (elapsed > millis) throw endless;
     isReading = true;
@@ -108,9 +119,15 @@ function attemptFor<Result>(millis: number, attempt: (read: StoreRead) => Result
     const wasForced = (error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
     if (!wasForced && error !== endless) throw error;
     invariant(!isReading, "a read of the store that ends within the time of a trial");
-    if (progressMillis > millis / 2) return null;
+    if (progressMillis > millis / 2 || busyMillis() - busyAtProgress < busyMillisMin) return null;
     throw endless;
   }
+}
+
+/** The processor time of this thread. */
+function busyMillis(): number {
+  const { user, system } = inScope("replica", () => process.threadCpuUsage());
+  return (user + system) / 1_000;
 }
 
 /**

@@ -64,12 +64,14 @@ export class UnanimousReads {
     this.voucher?.signReady();
   }
 
-  #open({ client, request, reply }: ClientRead): void {
+  #open({ client, request, reply, observer }: ClientRead): void {
     if (this.collector === undefined) return reply(ReadRefusal.Unsupported);
     const asked = this.#decode(this.#options.self, client, request);
     if (asked === null) return reply(ReadRefusal.Malformed);
 
+    observer?.onRunning(asked.payer, asked.bundle.queries.length);
     this.collector.open(asked, { request, reply });
+    observer?.onStopped();
     this.#setTimer();
   }
 
