@@ -65,6 +65,7 @@ test("an upgrade must take the call of a failed command, and can then mend it", 
   const mended = tested.upgrade(
     defineService({
       ...next,
+      convertsFrom: 1,
       fromPrevious: { others: "unchanged" },
       commands: {
         remind: internal(z.string(), () => undefined),
