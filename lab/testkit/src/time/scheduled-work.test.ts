@@ -31,6 +31,7 @@ class Recorder implements Service {
     for (let made = 0; made < copies; made += 1) invocation?.schedule(0, operation);
     for (let index = 0; name === "plan" && index < 200; index += 1)
       invocation?.schedule(DUE + 1_000 * index, encode(REPORT));
+    if (name === "step") invocation?.schedule(invocation.now() + 1, operation);
     if (invocation?.work) invocation.work.units += units;
     this.ran.push(name);
     return new Uint8Array(0);
@@ -39,10 +40,10 @@ class Recorder implements Service {
 
 type Options = ConstructorParameters<typeof Stage>[1];
 
-function open(options: Options = {}) {
+function open(options: Options = {}, parameters = {}) {
   const service = new Recorder();
   const { ran } = service;
-  const stage = new Stage({}, { service, ...options });
+  const stage = new Stage(parameters, { service, ...options });
   let clock = LATE;
   const schedule = (name: string, call: Call, count = 1, timeOf = (_index: number) => DUE): void => {
     for (let index = 0; index < count; index += 1)
@@ -183,6 +184,33 @@ test("an account whose commands multiply is still served itself", () => {
   waitOf("other");
   const { scheduled } = stage.state.time;
   expect(waitOf("flood").length).toBeLessThan(scheduled + 10);
+});
+
+// Each round repays a turn, and the chain's next step is due before the calls of that round.
+test.each([
+  ["within its budget", 2_000, false],
+  ["beyond its budget", 1, false],
+  ["beside another account's deadline", 1_500, true],
+])("a chain of costly steps %s leaves its own account's calls their turn", (_, millis, hasOther) => {
+  const waitAt = (featureLevel: number): number => {
+    const { stage, ran, schedule, send } = open({}, { featureLevel });
+    let clock = LATE;
+    const runRounds = (count: number): void => {
+      for (let left = count; left > 0 && !ran.includes("call"); left -= 1) {
+        clock += millis;
+        stage.agree(clock);
+      }
+    };
+    schedule("starter", ["step", 45_000]);
+    if (hasOther) schedule("other", CLOSE, 1, () => 2 * START);
+    runRounds(20);
+    ran.length = 0;
+    send("starter", ["call"], clock);
+    runRounds(100);
+    return countOf(ran, "step");
+  };
+  expect(waitAt(9)).toBeGreaterThan(20);
+  expect(waitAt(10)).toBeLessThan(3);
 });
 
 test("a replica that restarts in every round has the state of one that does not", () => {

@@ -59,6 +59,10 @@ const FIRST_LEVEL = {
   lastingOwners: 10,
   /** Work that fails while no client waits stays in the state, and commands can recur. Level 9 only logs a failure. */
   keptFailures: 10,
+  /** A service can declare jobs. */
+  jobs: 10,
+  /** Scheduled commands have a debt of their own. At level 9, a chain of them can take every turn of its account. */
+  scheduledDebts: 10,
 } as const;
 
 /**

@@ -1,7 +1,10 @@
+import { DIGEST_BYTES, type Digest } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
 import type { Outcome } from "../../wire/clients/reply.ts";
+import { accountOf } from "../../wire/clients/user-id.ts";
 import { encodeUtf8 } from "../../wire/utf8.ts";
 import { Writer } from "../../wire/writer.ts";
 import type { StateQuota } from "../state/quota/state-quota.ts";
@@ -81,7 +84,7 @@ export function runDueCommands(parts: ScheduledParts, delivery: Delivery): numbe
   while (pending !== null && commands.hasDue && hasRoom(parts, count)) {
     const first = present(pending.order.first, "a due command");
     const account = accountOfQueue(first.queue);
-    if (budgets?.isUsedUp(first) && parts.turns.isAtLimit(account)) {
+    if (budgets?.isUsedUp(first) && parts.turns.isAtLimit(debtorOf(parts, account))) {
       if (!(deferred.hasOtherThan(account) || pending.hasOtherThan(account))) break;
       pending.order.setBehind(first.queue);
       parts.onQueueBehind?.(present(pending.find(first.number), "a due command"));
@@ -110,13 +113,23 @@ export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void
   for (const queue of order.behind) {
     const first = order.dueIn(queue, time.now);
     if (first === undefined) order.rejoin(queue);
-    else if (hasRoom(parts, count) && !turns.isAtLimit(accountOfQueue(queue))) {
+    else if (hasRoom(parts, count) && !turns.isAtLimit(debtorOf(parts, accountOfQueue(queue)))) {
       runCommand(parts, first, delivery);
       count += 1;
       // The queue moves to the end, where this loop meets it again.
       order.setBehind(queue);
     }
   }
+}
+
+/**
+ * The identity that takes turns for a caller's scheduled commands. They run before the calls of their round, so with
+ * one debt for both, a chain of costly commands would leave its account no turn. The store limits that debt instead.
+ */
+function debtorOf({ parameters, time }: ScheduledParts, caller: Digest): Digest {
+  if (!rulesOf(parameters).scheduledDebts || time.leaseTime !== undefined) return caller;
+  const account = accountOf(caller);
+  return account.slice(0, -1) + String.fromCharCode(account.charCodeAt(DIGEST_BYTES - 1) ^ 1);
 }
 
 /** Whether a further command may begin after `count` others. */
@@ -149,7 +162,7 @@ function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: D
   parts.quota.sequences?.charge(scheduled.caller);
   const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
   const debt = Math.max(charged - before, budgets?.isUsedUp(place) ? QUEUE_LIMITS.commandMin : 0);
-  if (debt > 0) turns.addDebt(scheduled.caller, debt);
+  if (debt > 0) turns.addDebt(debtorOf(parts, scheduled.caller), debt);
   budgets?.spend(place, units - before);
   if (outcome !== null && time.commands.end(scheduled, outcome)) onScheduledFailure?.(scheduled, outcome);
 }
