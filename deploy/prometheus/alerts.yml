@@ -176,7 +176,7 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: A scheduled or recurring command has been unable to run for 15 minutes
+          summary: A scheduled command, a recurring command or a job has been unable to run for 15 minutes
           description: destiny status names it, and the replicas' logs have its error.
       - alert: DestinyChangeStuck
         expr: max by (job) (destiny_change_pending) == 1

@@ -57,6 +57,7 @@ export type {
   Range,
 } from "@destiny/core/service/interface/collection-types";
 export type { Failure, FailureOptions, FailurePage } from "@destiny/core/service/interface/failures";
+export type { JobProgress } from "@destiny/core/service/interface/job-work";
 export type { Occurrence, Recurrence } from "@destiny/core/service/interface/recurrence";
 export type { ServiceDescription } from "@destiny/core/service/interface/service-description";
 export type { Json } from "@destiny/core/service/values/canonical-json";

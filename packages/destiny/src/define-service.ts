@@ -97,6 +97,7 @@ export function defineService<
   const Role extends string = string,
   Access extends AccessKeys = never,
   const Channels extends ChannelKinds = never,
+  const Jobs = unknown,
 >(
   definition: CollectionsDefinition<
     Kinds,
@@ -109,7 +110,8 @@ export function defineService<
     Schedulable<Names>,
     Role,
     Access,
-    Channels
+    Channels,
+    Jobs
   > &
     Naming<Names> &
     Checking<Commands, Queries> &
@@ -161,6 +163,7 @@ export function defineService<
   const Role extends string = string,
   Access extends AccessKeys = never,
   const Channels extends ChannelKinds = never,
+  const Jobs = unknown,
 >(
   definition: (
     | CollectionsDefinition<
@@ -174,7 +177,8 @@ export function defineService<
         Schedulable<Names>,
         Role,
         Access,
-        Channels
+        Channels,
+        Jobs
       >
     | ServiceDefinition<
         State,

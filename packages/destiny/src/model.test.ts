@@ -108,6 +108,11 @@ test("a test can build the context of a model without attachments", () => {
     emit: () => undefined,
     schedule: () => "",
     cancel: () => true,
+    failures: () => ({ failures: [], next: null }),
+    repeatFailure: () => true,
+    dismissFailure: () => true,
+    startJob: () => "",
+    job: () => undefined,
   };
   expect(part.commands.who({}, null, context)).toBe("ann");
   defineService({

@@ -51,7 +51,8 @@ test("state, arguments and context are inferred inside command and query", () =>
     },
     queries: {
       one: query(z.string().optional(), ({ bids }, id, context) => {
-        expectTypeOf(context).toEqualTypeOf<QueryContext & NamedCaller & CallingUser>();
+        expectTypeOf(context).toExtend<QueryContext & NamedCaller & CallingUser>();
+        expectTypeOf(context).not.toHaveProperty("emit");
         return bids.get(id ?? context.caller);
       }),
     },

@@ -116,7 +116,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   user(name: string, options?: UserOptions): Calls<Commands> & Calls<Queries>;
   /**
    * Moves the clock forward, runs each scheduled or recurring command that is due at its own time, and returns those
-   * commands in order.
+   * commands in order. Jobs run to their end before the clock moves.
    */
   advance(millis: number): ScheduledRun[];
   /**
@@ -131,7 +131,7 @@ export interface TestedService<Commands, Queries, Events = AnyEvents, State = un
   ): TestedService<NextCommands, NextQueries, NextEvents, NextState>;
   /**
    * Runs `count` background steps, or all that are left. A step converts up to 1,000 entries, or fewer with
-   * indexes.
+   * indexes. The steps of jobs follow, each with some hundred entries.
    */
   runSteps(count?: number): void;
   /** The collections whose conversions or indexes are unfinished, as `destiny status --json` lists them. */

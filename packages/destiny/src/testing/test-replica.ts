@@ -5,7 +5,9 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
+import type { Occasion } from "@destiny/core/replica/execution/invocation/occasion";
 import type { ScheduledCommand } from "@destiny/core/replica/execution/invocation/schedule-changes";
+import { JobRunner } from "@destiny/core/replica/execution/job-runner";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { CommandScheduler } from "@destiny/core/replica/execution/time/command-scheduler";
 import type { Schedule } from "@destiny/core/replica/execution/time/schedule";
@@ -68,6 +70,7 @@ guardStoredFunctions();
 
 /** Scheduled commands that one call of `advance` runs. */
 const RUNS_MAX = 100_000;
+const JOB_STEPS_MAX = 10_000;
 /** After so many scheduled commands, `advance` compares the built-ins only once more, at its end. */
 const CHECKED_RUNS_MAX = 1_000;
 
@@ -297,16 +300,42 @@ export class TestReplica {
   runSteps(count: number): void {
     const { background } = this.#service.state;
     this.#guarded(() => {
-      for (let done = 0; done < count && background?.isPending() === true; done += 1)
+      let left = count;
+      for (; left > 0 && background?.isPending() === true; left -= 1)
         runGuarded(undefined, () => background.step());
+      this.#runJobs(left);
     });
+  }
+
+  /** Runs steps of the jobs until none can go on, or `count` have run. */
+  #runJobs(count = Number.POSITIVE_INFINITY): void {
+    const jobs = this.#service.state.background?.jobs;
+    if (jobs === undefined) return;
+    const runner = new JobRunner({
+      jobs,
+      commands: this.#commands,
+      traits: this.#runner.traits,
+      hash: digestOf,
+      now: () => this.#now,
+      run: (operation, occasion) => {
+        this.#runner.work.units = 0;
+        const { outcome } = this.#run(operation, occasion);
+        this.#dropped.afterCommand(operation.subarray(1), this.#service.state);
+        return { outcome, units: this.#runner.work.units };
+      },
+    });
+    for (let done = 0; done < count && runner.hasWork; done += 1) {
+      if (done === JOB_STEPS_MAX)
+        throw new Error(`jobs have run ${done} steps: does a job start itself again?`);
+      runner.runRound();
+    }
   }
 
   /** Runs an operation of the caller with this name. */
   execute(operation: Uint8Array, name: string, user?: User): Ended {
     const caller = this.callerOf(name, user);
     return this.#guarded(() => {
-      const ended = this.#run(operation, { caller, user }, false);
+      const ended = this.#run(operation, { caller, user, isScheduled: false });
       if (this.#command !== undefined) this.#dropped.afterCommand(this.#command, this.#service.state);
       return ended;
     });
@@ -343,7 +372,7 @@ export class TestReplica {
   advanceTo(end: number): Ran[] {
     const ran: Ran[] = [];
     this.#guarded(() => {
-      while (this.#schedule.due <= end) {
+      for (this.#runJobs(); this.#schedule.due <= end; this.#runJobs()) {
         if (ran.length === RUNS_MAX) {
           throw new Error(
             `advance has run ${RUNS_MAX} scheduled commands: does a command schedule itself without a delay, or recur every minute?`,
@@ -353,14 +382,19 @@ export class TestReplica {
         const next = this.#schedule.take();
         this.#now = next.at;
         const operation = encodeOperation(OperationKind.Command, next.command);
-        const { outcome, error } = this.#run(operation, next, true);
+        const { outcome, error } = this.#run(operation, {
+          caller: next.caller,
+          user: next.user,
+          isScheduled: true,
+        });
         ran.push({ scheduled: next, outcome, error });
         this.#commands.end(next, outcome);
         this.#dropped.onRemoved(next.command);
         this.#dropped.afterCommand(next.command, this.#service.state);
       }
+      this.#now = end;
+      this.#runJobs();
     });
-    this.#now = end;
     while (this.#attachments.totals.uploads > 0 && this.#attachments.dueTime <= end)
       this.#attachments.expire(end);
     return ran;
@@ -395,17 +429,13 @@ export class TestReplica {
     });
   }
 
-  #run(
-    operation: Uint8Array,
-    { caller, user }: Pick<ScheduledCommand, "caller" | "user">,
-    isScheduled: boolean,
-  ): Ended {
+  #run(operation: Uint8Array, given: Pick<Occasion, "caller" | "user" | "isScheduled">): Ended {
     this.#thrown = undefined;
     this.#command = undefined;
     this.#operations += 1;
     const seq = this.#operations;
     const origin = digestOf(encodeUtf8(`operation ${seq}`));
-    const occasion = { caller, user, origin, isScheduled, seq, entry: 0, time: this.#now };
+    const occasion = { origin, ...given, seq, entry: 0, time: this.#now };
     const outcome = this.#runner.runOne(operation, occasion, 0) ?? undefined;
     this.#version.refuseDependence();
     return { outcome: present(outcome, "a test always has a time"), error: this.#thrown };

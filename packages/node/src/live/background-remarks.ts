@@ -1,5 +1,6 @@
 import type { BackgroundStatus } from "@destiny/core/replica/wiring/background-status";
 import type { FailureKind } from "@destiny/core/service/interface/failures";
+import { isHeld, type JobObstacle } from "@destiny/core/service/interface/job-work";
 import type { StatusReport } from "../observability/status-report.ts";
 
 const SUBJECTS: Readonly<Record<FailureKind, string>> = {
@@ -7,6 +8,13 @@ const SUBJECTS: Readonly<Record<FailureKind, string>> = {
   recurring: "the recurring command",
   job: "the job",
   answer: "the answer on the channel",
+};
+/** What a job waits for. */
+export const AWAITED: Readonly<Record<JobObstacle, string>> = {
+  quota: "room in the state",
+  index: "an index",
+  failures: "failures to be repeated or dismissed",
+  events: "its share of the events",
 };
 const NAMED_MAX = 5;
 
@@ -31,7 +39,15 @@ export function failureRemarksOf(statuses: readonly StatusReport[]): string[] {
 /** The other sentences about background work that needs attention. */
 export function backgroundRemarksOf(statuses: readonly StatusReport[]): string[] {
   const background = backgroundOf(statuses);
-  return background === undefined ? [] : [...heldCommandsOf(background)].map(harmless);
+  return background === undefined
+    ? []
+    : [...heldCommandsOf(background), ...heldJobsOf(background)].map(harmless);
+}
+
+function heldJobsOf({ jobs }: BackgroundStatus): string[] {
+  return jobs.flatMap(({ name, id, waitsFor }) =>
+    isHeld(waitsFor) ? `The job ${name} (${id}) waits for ${AWAITED[waitsFor]}.` : [],
+  );
 }
 
 function heldCommandsOf({ held: { count, names } }: BackgroundStatus): string[] {

@@ -48,3 +48,16 @@ test("a recurring command has its next time and its last result, and a remark wh
   ]);
   expect(backgroundTablesOf([reportOf(1, {})])).toEqual([]);
 });
+
+test("a job has its counts, and a remark while it waits for somebody", () => {
+  const job = { name: "interest", status: "running", total: 100_000, visited: 2_500, failed: 1 } as const;
+  const waits = [null, "events", "quota"] as const;
+  const reports = [
+    reportOf(1, { jobs: waits.map((waitsFor, at) => ({ ...job, id: `job-${at}`, waitsFor })) }),
+  ];
+  expect(backgroundTablesOf(reports)[0]?.rows).toMatchObject({
+    0: ["interest", "job-0", "running", "2,500", "1", "100,000"],
+    2: { 2: "waits for room in the state" },
+  });
+  expect(backgroundRemarksOf(reports)).toEqual(["The job interest (job-2) waits for room in the state."]);
+});

@@ -1,6 +1,6 @@
 import type { BackgroundStatus } from "@destiny/core/replica/wiring/background-status";
 import type { StatusReport } from "../observability/status-report.ts";
-import { backgroundOf, formatTime, harmless } from "./background-remarks.ts";
+import { AWAITED, backgroundOf, formatCount, formatTime, harmless } from "./background-remarks.ts";
 
 /** A table that `destiny status` and the live page show. A terminal shows no title, so the first heading names the rows. */
 export interface BackgroundTable {
@@ -9,7 +9,7 @@ export interface BackgroundTable {
   readonly rows: readonly (readonly string[])[];
 }
 
-const TABLES: readonly ((background: BackgroundStatus) => BackgroundTable)[] = [recurringTable];
+const TABLES: readonly ((background: BackgroundStatus) => BackgroundTable)[] = [jobTable, recurringTable];
 
 /** The tables of background work that have rows. */
 export function backgroundTablesOf(statuses: readonly StatusReport[]): BackgroundTable[] {
@@ -18,6 +18,19 @@ export function backgroundTablesOf(statuses: readonly StatusReport[]): Backgroun
   return TABLES.map((tableOf) => tableOf(background))
     .filter(({ rows }) => rows.length > 0)
     .map((table) => ({ ...table, rows: table.rows.map((row) => row.map(harmless)) }));
+}
+
+function jobTable({ jobs }: BackgroundStatus): BackgroundTable {
+  return {
+    title: "Jobs",
+    headings: ["job", "id", "state", "visited", "failed", "total"],
+    rows: jobs.map(({ name, id, status, waitsFor, visited, failed, total }) => [
+      name,
+      id,
+      waitsFor === null ? status : `waits for ${AWAITED[waitsFor]}`,
+      ...[visited, failed, total].map(formatCount),
+    ]),
+  };
 }
 
 function recurringTable({ recurring }: BackgroundStatus): BackgroundTable {

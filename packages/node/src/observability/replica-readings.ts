@@ -1,4 +1,5 @@
 import type { ReplicaStatus } from "@destiny/core/replica/replica";
+import { isHeld } from "@destiny/core/service/interface/job-work";
 
 /**
  * A metric derived from state: its name without prefix, its help text, and the function that reads its value.
@@ -89,9 +90,13 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ],
   [
     "held_commands",
-    "Scheduled and recurring commands that were tried, and wait for room or for an index or conversion",
-    ({ background }) => background?.held.count ?? 0,
+    "Scheduled commands, recurring commands and jobs that were tried, and wait for room or for an index or conversion",
+    ({ background }) =>
+      background
+        ? background.held.count + background.jobs.filter(({ waitsFor }) => isHeld(waitsFor)).length
+        : 0,
   ],
+  ["unfinished_jobs", "Jobs that are running or stopped", ({ background }) => background?.jobs.length ?? 0],
   [
     "clocks_disagree",
     "1 while commands wait because too few clocks of replicas lie within the tolerance",

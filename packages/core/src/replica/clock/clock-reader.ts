@@ -210,7 +210,9 @@ export class ClockReader {
     const { now } = clock;
     const wait = Math.min(
       rounds.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset }),
-      rounds.hasPacedWork ? this.#pace.millisUntilReading(time.round, now) : Number.POSITIVE_INFINITY,
+      rounds.hasPacedWork
+        ? this.#pace.millisUntilReading(time.round, now, rounds.leavesHalf)
+        : Number.POSITIVE_INFINITY,
     );
     if (wait <= 0) return this.#readIfDue(now);
     this.#forgetReadings();

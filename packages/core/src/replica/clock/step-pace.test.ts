@@ -8,3 +8,9 @@ test("a replica pauses for half as long as the last round took, and not for a cl
   expect(pace.millisUntilReading(3, 60_000)).toBe(250);
   expect(pace.millisUntilReading(3, 5)).toBe(0);
 });
+
+test("between the rounds of a job, a replica pauses for as long as the last round took", () => {
+  const pace = new StepPace();
+  pace.millisUntilReading(1, 1_000, true);
+  expect(pace.millisUntilReading(2, 1_290, true)).toBe(40);
+});

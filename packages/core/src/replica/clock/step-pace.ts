@@ -14,14 +14,14 @@ export class StepPace {
 
   /**
    * How long this replica should wait before it submits a reading for the round; at most 0 if it should not
-   * wait.
+   * wait. With `leavesHalf`, a pause is as long as the round before it.
    */
-  millisUntilReading(round: number, now: number): number {
+  millisUntilReading(round: number, now: number, leavesHalf = false): number {
     if (round !== this.#round) {
       // The first pause is the longest, because clients connect to a new epoch at that moment.
       const took = this.#pauseEnd === null ? Number.POSITIVE_INFINITY : Math.max(0, now - this.#pauseEnd);
       this.#round = round;
-      this.#pauseEnd = now + Math.min(Math.ceil(took * PAUSE_SHARE), PAUSE_MILLIS_MAX);
+      this.#pauseEnd = now + Math.min(Math.ceil(leavesHalf ? took : took * PAUSE_SHARE), PAUSE_MILLIS_MAX);
     }
     const wait = (this.#pauseEnd ?? now) - now;
     // A longer wait means that the clock was set back.

@@ -4,6 +4,7 @@ import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import type { KeyTable } from "../state/idempotency/key-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import type { UserTable } from "../state/users/user-table.ts";
+import { jobTasks } from "./job-tasks.ts";
 import { runDueCommands, runQueuesBehind, runSteps, type ScheduledParts } from "./run-scheduled.ts";
 import { Ending } from "./time/agreed-time.ts";
 import type { RoundTask } from "./time/rounds.ts";
@@ -49,6 +50,7 @@ export function roundTasks<Entry extends Delivered>(
     deferredRequests(parts, requests),
     workTurns(parts, requests),
     queuesBehind(parts),
+    ...jobTasks(parts),
     budgetStart(parts),
     trimming(parts),
     ...preparation(parts),

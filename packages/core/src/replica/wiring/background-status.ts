@@ -1,3 +1,4 @@
+import { type JobObstacle, type JobProgress, progressIn } from "../../service/interface/job-work.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import type { RecurringStatus } from "../execution/time/recurring-commands.ts";
 import type { FailureCount } from "../state/failures/failure-index.ts";
@@ -14,6 +15,12 @@ export interface BackgroundStatus {
   /** The scheduled and recurring commands that were tried, and wait for room or for an index. */
   readonly held: { readonly count: number; readonly names: readonly string[] };
   readonly recurring: readonly RecurringStatus[];
+  /** The jobs that are running or stopped, the oldest first. */
+  readonly jobs: readonly JobStatus[];
+}
+
+interface JobStatus extends JobProgress {
+  readonly waitsFor: JobObstacle | null;
 }
 
 export function backgroundStatusOf(state: ExecutionState): BackgroundStatus {
@@ -23,5 +30,13 @@ export function backgroundStatusOf(state: ExecutionState): BackgroundStatus {
     failures: failures.counts.slice(0, NAMES_MAX),
     held: { count: held.size, names: [...new Set(held.values())].slice(0, NAMES_MAX) },
     recurring: recurring.status,
+    jobs: jobsOf(state),
   };
+}
+
+function jobsOf(state: ExecutionState): JobStatus[] {
+  return (state.background()?.jobs.unfinished() ?? [])
+    .filter(({ status }) => status !== "cancelled")
+    .sort((one, other) => one.number - other.number)
+    .map((job) => ({ ...progressIn(job), waitsFor: job.pace?.wait?.obstacle ?? null }));
 }

@@ -4,6 +4,7 @@ import { isWellFormed } from "../../wire/utf8.ts";
 import { readersOf } from "../interface/event-readers.ts";
 import type { FailureAction } from "../interface/failures.ts";
 import type { Invocation } from "../interface/invocation.ts";
+import type { JobProgress } from "../interface/job-work.ts";
 import { ID_PREFIX } from "../interface/scheduled-id.ts";
 import { tagOfVersion, withOldestReader, withVersion } from "../interface/version-tag.ts";
 import { decodeJson, type Json, PlainDataError } from "../values/canonical-json.ts";
@@ -23,6 +24,7 @@ import { Sendings } from "./channels.ts";
 import type { FunctionParts } from "./checked-function.ts";
 import type { CallingUser, FailureSettling, NamedCommandContext, RisingId } from "./context.ts";
 import { listFailures, settleFailure } from "./failure-calls.ts";
+import { progressOfJob, type ServiceJobs, startJob } from "./job-calls.ts";
 import { risingIdOf } from "./rising-id.ts";
 import { requireRole } from "./roles.ts";
 import { Cancellations } from "./scheduled-ids.ts";
@@ -46,6 +48,19 @@ export interface Declarations {
   readonly taggedVersion?: string | undefined;
   /** The oldest earlier version whose readers can take an event as it is. */
   readonly oldestReader?: (type: string) => string | undefined;
+}
+
+/** Where a context takes its id, and the seed of its random numbers. */
+export type CallIdentity = Pick<Invocation, "id" | "seed">;
+
+/** What a context has of its call. */
+export interface ContextParts {
+  /** The encoded call. */
+  readonly bytes: Uint8Array;
+  readonly roles: readonly string[] | undefined;
+  readonly jobs: ServiceJobs;
+  /** The invocation's own if absent. The entries of a job's command each have another. */
+  readonly identity: CallIdentity | undefined;
 }
 
 /** The latest time that a `Date` can hold. */
@@ -75,7 +90,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
   /** The service's declarations; null in a query, which may neither emit nor schedule. */
   readonly #declarations: Declarations | null;
   readonly #declaredRoles: readonly string[] | undefined;
-  readonly #call: Uint8Array;
+  readonly #call: ContextParts;
   #cancellations: Cancellations | undefined;
   #sendings: Sendings | undefined;
   #hasEnded = false;
@@ -84,14 +99,9 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
   #risingId: string | undefined;
   #random: (() => number) | undefined;
 
-  constructor(
-    invocation: Invocation | undefined,
-    declarations: Declarations | null,
-    roles: readonly string[] | undefined,
-    call: Uint8Array,
-  ) {
+  constructor(invocation: Invocation | undefined, declarations: Declarations | null, call: ContextParts) {
     this.#call = call;
-    this.#declaredRoles = roles;
+    this.#declaredRoles = call.roles;
     this.#invocation = invocation;
     this.#declarations = declarations;
   }
@@ -125,8 +135,8 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
   }
 
   get id(): string {
-    const invocation = this.#invocationFor("id");
-    this.#id ??= toHex(invocation.id());
+    const identity = this.#identityFor("id");
+    this.#id ??= toHex(identity.id());
     return this.#id;
   }
 
@@ -136,8 +146,8 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
 
   get random(): () => number {
     return () => {
-      const invocation = this.#invocationFor("random");
-      this.#random ??= agreedRandom(invocation.seed(), 0);
+      const identity = this.#identityFor("random");
+      this.#random ??= agreedRandom(identity.seed(), 0);
       return this.#random();
     };
   }
@@ -172,8 +182,8 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
     return (id) => {
       const invocation = this.#invocationFor("cancel");
       this.#declarationsFor("cancel");
-      this.#cancellations ??= new Cancellations(this.#call);
-      return this.#cancellations.cancel(id, invocation);
+      this.#cancellations ??= new Cancellations(this.#call.bytes);
+      return this.#cancellations.cancel(id, invocation, this.#call.jobs.stored);
     };
   }
 
@@ -199,6 +209,21 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
     return (id) => this.#settle("dismiss", id);
   }
 
+  get startJob(): (name: unknown, argument?: unknown) => string {
+    return (name, argument) => {
+      const invocation = this.#invocationFor("startJob");
+      this.#declarationsFor("startJob");
+      return startJob(this.#call.jobs, name, argument, invocation);
+    };
+  }
+
+  get job(): (id: unknown) => JobProgress | undefined {
+    return (id) => {
+      this.#invocationFor("job");
+      return progressOfJob(this.#call.jobs, id);
+    };
+  }
+
   get user(): string | undefined {
     return this.#invocationFor("user").user?.user;
   }
@@ -212,7 +237,7 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
 
   get risingId(): string {
     const { now } = this;
-    this.#risingId ??= risingIdOf(now, this.#invocationFor("risingId").id());
+    this.#risingId ??= risingIdOf(now, this.#identityFor("risingId").id());
     return this.#risingId;
   }
 
@@ -220,6 +245,11 @@ export class CallContext implements NamedCommandContext, RisingId, CallingUser, 
     const invocation = this.#invocationFor(`${action}Failure`);
     this.#declarationsFor(`${action}Failure`);
     return settleFailure(action, id, invocation);
+  }
+
+  #identityFor(member: string): CallIdentity {
+    const invocation = this.#invocationFor(member);
+    return this.#call.identity ?? invocation;
   }
 
   #invocationFor(member: string): Invocation {

@@ -11,6 +11,7 @@ import type {
   RisingId,
 } from "./context.ts";
 import type { AnyEvents } from "./event-kinds.ts";
+import type { JobReading, JobStarting } from "./job-types.ts";
 
 /**
  * The context that a definition gives its commands. `Names` are their names, or `string` if they are unknown.
@@ -19,6 +20,8 @@ import type { AnyEvents } from "./event-kinds.ts";
 export type DefinedContext<Events, Names, Erases = false, Role = string> = TypedScheduling &
   CallingUser<Role> &
   RisingId &
+  JobReading &
+  JobStarting<Erases> &
   FailureSettling &
   Pick<Erasure, true extends Erases ? keyof Erasure : never> &
   SendingIn<Erases> &
@@ -26,6 +29,7 @@ export type DefinedContext<Events, Names, Erases = false, Role = string> = Typed
 
 /** The context that a definition gives its queries. */
 export type DefinedQueryContext<Role = string> = QueryContext &
+  JobReading &
   NamedCaller &
   CallingUser<Role> &
   FailureListing;

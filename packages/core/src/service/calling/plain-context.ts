@@ -13,8 +13,8 @@ const OF_QUERY: readonly Member[] = [...OF_CALL, "user", "roles"];
 const OF_COMMAND: readonly Member[] = [...OF_CALL, ...ONLY_OF_COMMAND, "user", "roles"];
 const WITH_ERASE: readonly Member[] = [...OF_COMMAND, "erase"];
 /** Before feature level 10, a context neither lists nor has these members. Calling one names the cause. */
-const OF_FAILURES: readonly Member[] = ["failures", "repeatFailure", "dismissFailure"];
-const MEMBERS: ReadonlySet<PropertyKey> = new Set([...WITH_ERASE, ...OF_FAILURES]);
+const OF_BACKGROUND: readonly Member[] = ["failures", "repeatFailure", "dismissFailure", "startJob", "job"];
+const MEMBERS: ReadonlySet<PropertyKey> = new Set([...WITH_ERASE, ...OF_BACKGROUND]);
 
 /** `console.log` looks at a proxy's target. A listed context shows its getters, and reads no time. */
 class Unlisted {
@@ -48,7 +48,10 @@ class LazyMembers implements ProxyHandler<object> {
 
   get #listed(): readonly Member[] {
     if (!rulesOf(this.#level).keptFailures) return this.#usual;
-    return [...this.#usual, ...(this.#usual.includes("emit") ? OF_FAILURES : (["failures"] as const))];
+    return [
+      ...this.#usual,
+      ...(this.#usual.includes("emit") ? OF_BACKGROUND : (["failures", "job"] as const)),
+    ];
   }
 
   get(target: object, key: PropertyKey, receiver: object): unknown {
@@ -60,7 +63,7 @@ class LazyMembers implements ProxyHandler<object> {
   }
 
   has(target: object, key: PropertyKey): boolean {
-    const isHidden = OF_FAILURES.includes(key as Member) && !rulesOf(this.#level).keptFailures;
+    const isHidden = OF_BACKGROUND.includes(key as Member) && !rulesOf(this.#level).keptFailures;
     return (this.#isMember(key) && !isHidden) || key in this.#define(target);
   }
 

@@ -35,14 +35,14 @@ export class BackgroundStep {
       .filter(({ cursor }) => cursor !== null)
       .sort((a, b) => a.total - b.total);
     const unchecked = catalog.layouts.find(({ uncheckedFrom }) => uncheckedFrom !== undefined);
-    const [dropped] = catalog.dropped;
+    const dropped = catalog.discardable;
     const rewritten = catalog.layouts.find(({ rewriteFrom }) => rewriteFrom !== undefined);
     const tableOf = ({ name }: Layout): Table => present(tables.get(name), "a table");
     if (layout !== undefined) layout.cursor = this.#advance(tableOf(layout), layout);
     else if (unchecked !== undefined)
       continueCheck(catalog, tableOf(unchecked), unchecked, COLLECTION_LIMITS.stepEntriesMax);
     else if (dropped !== undefined) {
-      if (this.#discard(dropped.id)) catalog.dropped.shift();
+      if (this.#discard(dropped.id)) catalog.dropped.splice(catalog.dropped.indexOf(dropped), 1);
     } else if (rewritten !== undefined) this.#rewrite(tableOf(rewritten), rewritten);
   }
 

@@ -52,6 +52,8 @@ export class Catalog {
    * an id.
    */
   staleIds: ReadonlySet<number> = new Set();
+  /** Whether a job still needs the rows of an index. */
+  isWalked: (id: number) => boolean = () => false;
 
   constructor(changes: Changes, rules: LayoutRules, upgrade?: LayoutUpgrade) {
     this.#changes = changes;
@@ -73,6 +75,11 @@ export class Catalog {
     return this.#record.dropped;
   }
 
+  /** The first dropped index whose rows may be deleted. */
+  get discardable(): CatalogRecord["dropped"][number] | undefined {
+    return this.dropped.find(({ id }) => !this.isWalked(id));
+  }
+
   get isEmpty(): boolean {
     return this.#layouts.size === 0;
   }
@@ -80,7 +87,7 @@ export class Catalog {
   /** Whether a background step has anything to do. Rewriting rows costs several times as much before their move. */
   hasWork(awaitsMove: boolean): boolean {
     return (
-      this.dropped.length > 0 ||
+      this.discardable !== undefined ||
       this.layouts.some(
         ({ cursor, uncheckedFrom, rewriteFrom }) =>
           cursor !== null || uncheckedFrom !== undefined || (rewriteFrom !== undefined && !awaitsMove),

@@ -2,7 +2,9 @@
 //   an entry         NAME:KEY
 //   a failed key     NAME#!KEY
 //   an index's row   ##ID#ROW
+//   a job's mark     ##marks#JOB#KEY
 //   the catalog      ##, which is a record, and not among the ordered names
+//   jobs             ##jobs, ##finished jobs and ##job JOB, which are records too
 import type { Total } from "../../state-tree/totals.ts";
 import type { EntryWatcher, StateObserver } from "../interface/state-observer.ts";
 import type { LookedUp } from "../storage/lookups.ts";
@@ -69,6 +71,7 @@ export const PREFIXES = {
   ofEntries: (collection: string): string => `${collection}:`,
   ofFailedKeys: (collection: string): string => `${collection}#!`,
   ofIndex: (id: number): string => `${CATALOG_NAME}${id}#`,
+  ofMarks: `${CATALOG_NAME}marks#` as string,
 } as const;
 
 /** The lowest text above all that begin with one of the {@link PREFIXES}. */

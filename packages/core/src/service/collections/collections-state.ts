@@ -2,6 +2,7 @@ import { present } from "../../kernel/invariant.ts";
 import { NEWEST_FEATURE_LEVEL, rulesOf } from "../../kernel/rules.ts";
 import type { BackgroundWork, IndexChange, IndexCheck } from "../interface/background-work.ts";
 import type { Invocation } from "../interface/invocation.ts";
+import type { JobWork } from "../interface/job-work.ts";
 import type { Preparation } from "../interface/preparation.ts";
 import type { PagedState } from "../interface/service.ts";
 import type { EntryWatcher, StateObserver } from "../interface/state-observer.ts";
@@ -14,6 +15,8 @@ import { BackgroundStep } from "./background-step.ts";
 import { Catalog, type LayoutUpgrade } from "./catalog.ts";
 import { rowEngine } from "./engine.ts";
 import { collectionHandle } from "./handles.ts";
+import type { JobTable } from "./jobs/job-table.ts";
+import { jobWorkOf } from "./jobs/job-work.ts";
 import { textEngine } from "./level-9/text-engine.ts";
 import { finishUnfit, preparationProgress } from "./preparing/next-layout.ts";
 import { PreparationStep } from "./preparing/preparation-step.ts";
@@ -44,6 +47,7 @@ export interface CollectionsOptions<State> {
  */
 export class CollectionsState<State> implements HeldState<State> {
   readonly pages: PagedState;
+  jobs: JobTable | undefined;
   readonly #map = new CollectionMap();
   readonly #entries: EntryMap;
   readonly #layouts: LayoutRules;
@@ -91,7 +95,7 @@ export class CollectionsState<State> implements HeldState<State> {
   #openTables(featureLevel: number, observer: StateObserver | undefined): void {
     const level = rulesOf({ featureLevel });
     const engine = (level.binaryRows ? rowEngine : textEngine)(this.#entries, this.#watchers);
-    const { changes } = engine;
+    const { changes, jobs } = engine;
     changes.observer = observer;
     this.#map.featureLevel = featureLevel;
     this.#storage = {
@@ -100,6 +104,8 @@ export class CollectionsState<State> implements HeldState<State> {
       rangeNames: rangeNamesOf(level),
       invocation: undefined,
     };
+    this.jobs = jobs;
+    if (jobs !== undefined) this.#storage.catalog.isWalked = (id) => jobs.isWalking(id);
     this.#catalogGeneration = null;
     for (const [name, rules] of this.#layouts) {
       const { table, access } = engine.open(name, this.#tables.get(name)?.rules ?? rules, this.#storage);
@@ -123,7 +129,7 @@ export class CollectionsState<State> implements HeldState<State> {
     try {
       return this.#storage.changes.change(run.bind(undefined, this.#handles), isStrict);
     } catch (error) {
-      // The command may have changed the catalog in place.
+      // The command may have changed the catalog or a job in place.
       if (!this.#storage.catalog.isEmpty) this.#catalogGeneration = null;
       throw error;
     } finally {
@@ -223,6 +229,7 @@ export class CollectionsState<State> implements HeldState<State> {
     changes.observer = undefined;
     try {
       catalog.load();
+      this.jobs?.records.load();
     } finally {
       changes.observer = observer;
     }
@@ -247,7 +254,19 @@ export class CollectionsState<State> implements HeldState<State> {
       checkIndexes: (check) => this.#checkIndexes(check),
       beforeCheckpoint: () => this.#addWantedLayouts(),
       preparation: this.#preparation(),
+      jobs: this.#jobWork(),
     };
+  }
+
+  #jobWork(): JobWork {
+    return jobWorkOf({
+      current: () => this.read(() => this.jobs),
+      change: (run) =>
+        this.change(() => {
+          run(present(this.jobs, "a feature level with jobs"));
+          return this.#storage.changes.work.units;
+        }),
+    });
   }
 
   #preparation(): Preparation {

@@ -1,4 +1,5 @@
 import type { Outcome } from "../../wire/clients/reply.ts";
+import { CONVERSION_FAILED } from "../interface/background-work.ts";
 import { readFailure } from "../values/failure-details.ts";
 import { failureText } from "../values/failure-text.ts";
 import { type RefusalKind, refusal } from "../values/refusal.ts";
@@ -18,7 +19,7 @@ export const indexKeyFailed: RefusalKind<OfIndex> = refusal("INDEX_KEY_FAILED");
 export const duplicateKey: RefusalKind<Pick<OfIndex, "collection"> & Partial<OfIndex>> =
   refusal("DUPLICATE_KEY");
 /** An entry cannot be read, because its conversion fails. */
-export const conversionFailed: RefusalKind<Pick<OfIndex, "collection">> = refusal("CONVERSION_FAILED");
+export const conversionFailed: RefusalKind<Pick<OfIndex, "collection">> = refusal(CONVERSION_FAILED);
 
 /**
  * By the code of a refusal: after how many milliseconds a scheduled command runs again. Failed entries wait

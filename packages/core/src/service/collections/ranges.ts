@@ -13,6 +13,13 @@ import { encodeBeginning, encodeIndexKey, encodeTextPrefix, isRow, rowOf } from 
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { type ErrorOf, rowInCursor } from "./page-cursor.ts";
 
+/** The keys of a collection, or the rows of one of its indexes, in `[from, to)`. */
+export interface Span {
+  readonly indexId: number | null;
+  readonly from: string;
+  readonly to: string | null;
+}
+
 type Names = Readonly<Record<string, true>>;
 
 /** The options of ranges, and those of counts and sums. Replies list them, so a further name needs a feature level. */

@@ -10,7 +10,7 @@ import type { EntryAccess } from "./entry-access.ts";
 import { causeOf, duplicateKey } from "./errors.ts";
 import { encodeBeginning } from "./index-key.ts";
 import { checkKeyCursor, checkWithin, type ErrorOf } from "./page-cursor.ts";
-import { boundsOf, checkRange, limited, pageOf } from "./ranges.ts";
+import { boundsOf, checkRange, limited, pageOf, type Span } from "./ranges.ts";
 import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
 import { showKey, storedKey } from "./typed-keys.ts";
@@ -88,6 +88,12 @@ export class StoredCollection {
     return sumOf(this.#table, this.#changes, field, (errorOf) => this.#total(range, true, errorOf));
   }
 
+  /** The keys that a range of a job selects. */
+  span(range: Range<IndexKey>): Span {
+    const [from, to = null] = this.#boundsOf(range, this.#rangeError);
+    return { indexId: null, from, to };
+  }
+
   index(name: string): StoredIndex {
     const { name: collection, rules } = this.#table;
     if (rules.indexes.has(name)) return new StoredIndex(name, this.#table, this.#changes, this.#access);
@@ -132,10 +138,14 @@ export class StoredCollection {
   }
 
   #total(range: Range<IndexKey> | undefined, withSums: boolean, errorOf: ErrorOf): Total {
+    return this.#table.keys.total(...this.#boundsOf(range, errorOf), withSums);
+  }
+
+  #boundsOf(range: Range<IndexKey> | undefined, errorOf: ErrorOf): [string, string | undefined] {
     checkOptions(range, this.#table.rangeNames.bounds, errorOf);
     const stored = this.#storedRange(range ?? {});
     checkRange(stored, this.#table.rangeNames, errorOf);
-    return this.#table.keys.total(...boundsOf(stored), withSums);
+    return boundsOf(stored);
   }
 
   readonly #rangeError: ErrorOf = (message) => new Error(`a range of ${this.#table.name}: ${message}`);

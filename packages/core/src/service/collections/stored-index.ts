@@ -13,7 +13,7 @@ import type { EntryAccess } from "./entry-access.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
 import { checkIndexCursor, checkWithin, cursorOf, type ErrorOf } from "./page-cursor.ts";
-import { boundsOf, limited, pageOf, rangeOfRows } from "./ranges.ts";
+import { boundsOf, limited, pageOf, rangeOfRows, type Span } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
 /** An index as a service's functions get it. */
@@ -63,6 +63,13 @@ export class StoredIndex {
 
   sum(field: string, range?: IndexRange): number {
     return sumOf(this.#table, this.#changes, field, (errorOf) => this.#total(range, true, errorOf));
+  }
+
+  /** The rows that a range of a job selects. */
+  span(range: IndexRange): Span {
+    checkOptions(range, this.#table.rangeNames.indexBounds, this.#rangeError);
+    const [from, to = null] = boundsOf(this.#rangeOfRows(range));
+    return { indexId: this.#completeId(), from, to };
   }
 
   #total(range: IndexRange | undefined, withSums: boolean, errorOf: ErrorOf): Total {

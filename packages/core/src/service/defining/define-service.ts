@@ -12,6 +12,7 @@ import type { ChannelKinds, NamingChannels } from "../calling/channel-types.ts";
 import { channelsOf } from "../calling/channels.ts";
 import { type AnyFunction, type FunctionParts, partsOf } from "../calling/checked-function.ts";
 import type { AnyEvents, EventKinds, EventsOf } from "../calling/event-kinds.ts";
+import { declaredJobsOf } from "../calling/job-declarations.ts";
 import { checkRoles } from "../calling/roles.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
 import { CollectionsState } from "../collections/collections-state.ts";
@@ -66,6 +67,7 @@ const MEMBER_NAMES: OptionNames<AnyDefinition> = {
   restore: true,
   refusals: true,
   recurring: true,
+  jobs: true,
   roles: true,
   fromPrevious: true,
   unversioned: true,
@@ -112,6 +114,7 @@ export function defineService<
   Before = unknown,
   Access extends AccessKeys = never,
   const Channels extends ChannelKinds = never,
+  const Jobs = unknown,
 >(
   definition: CollectionsDefinition<
     Kinds,
@@ -124,7 +127,8 @@ export function defineService<
     string,
     string,
     Access,
-    Channels
+    Channels,
+    Jobs
   > &
     NamingChannels<Channels> &
     NamingAccess<Access>,
@@ -189,6 +193,7 @@ function serviceOf(
     attachments: attachmentQueries(definition, commands),
     channels: channelsOf(definition, commands),
     recurring: recurringOf(definition, commands),
+    jobs: declaredJobsOf(definition, rulesIn(form)),
     refusals: checkRefusals(definition.refusals),
     beginning: beginningOf(definition, form),
     initial: definition.initial,
@@ -204,6 +209,7 @@ function serviceOf(
     roles: parts.roles,
     hasChannels: parts.channels !== undefined,
     recurring: parts.recurring,
+    jobs: parts.jobs,
     allow,
     rules,
     callLimits: callLimitsOf(definition.limits, allow),

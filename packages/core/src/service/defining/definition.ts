@@ -1,6 +1,13 @@
-import type { CommandsOver, DefinedQueryContext, QueriesOver, Synchronous } from "../calling/call-types.ts";
+import type {
+  CommandsOver,
+  DefinedContext,
+  DefinedQueryContext,
+  QueriesOver,
+  Synchronous,
+} from "../calling/call-types.ts";
 import type { ChannelKinds, SendsOn } from "../calling/channel-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
+import type { JobsOver, Starts } from "../calling/job-types.ts";
 import type {
   CollectionKinds,
   Collections,
@@ -40,6 +47,7 @@ interface CommonDefinition<
   Role,
   Access,
   Channels,
+  Jobs = unknown,
 > extends Compatibility<Before, Signatures<Commands, Queries, EventsOf<Events, "output">>> {
   readonly name: string;
   /**
@@ -92,7 +100,7 @@ interface CommonDefinition<
       NoInfer<State>,
       EventsOf<NoInfer<Events>, "input">,
       Names,
-      ErasesWith<Access> | SendsOn<NoInfer<Channels>>,
+      ErasesWith<Access> | SendsOn<NoInfer<Channels>> | Starts<NoInfer<Jobs>>,
       NoInfer<Role>
     > &
     Synchronous<Commands>;
@@ -184,6 +192,7 @@ export interface CollectionsDefinition<
   Role = string,
   Access = never,
   Channels = never,
+  Jobs = unknown,
 > extends CommonDefinition<
     Collections<Kinds>,
     Commands,
@@ -195,9 +204,21 @@ export interface CollectionsDefinition<
     Names,
     Role,
     Access,
-    Channels
+    Channels,
+    Jobs
   > {
   readonly collections: Kinds;
+  /** Work on all entries of a collection or an index, which a command begins with `context.startJob`. */
+  readonly jobs?: JobsOver<
+    Jobs,
+    Collections<Kinds>,
+    DefinedContext<
+      EventsOf<Events, "input">,
+      Names,
+      ErasesWith<Access> | SendsOn<Channels> | Starts<Jobs>,
+      Role
+    >
+  >;
   /** Fills the collections of a new cluster. */
   readonly initial?: (collections: Collections<Kinds>, founding: Founding) => void;
   /**

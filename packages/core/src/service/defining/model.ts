@@ -10,6 +10,7 @@ import type {
 } from "../calling/call-types.ts";
 import type { ChannelKinds, NamingChannels, SendsOn } from "../calling/channel-types.ts";
 import type { EventKinds, EventsOf } from "../calling/event-kinds.ts";
+import type { JobsOver, Starts } from "../calling/job-types.ts";
 import type { CollectionKinds, Collections } from "../collections/collection.ts";
 import type { RulesName } from "../interface/rules-name.ts";
 import { countSize } from "../values/function-guard.ts";
@@ -18,10 +19,11 @@ import type { AccessKeys, AttachmentAccess, ErasesWith, NamingAccess } from "./a
 import type { Recurring } from "./recurring.ts";
 
 /** Some of a service's commands and queries. */
-export interface ServicePart<Commands = object, Queries = object> {
+export interface ServicePart<Commands = object, Queries = object, Jobs = unknown> {
   readonly commands: Commands;
   readonly queries: Queries;
   readonly recurring?: object;
+  readonly jobs: Jobs;
   /** Exists only for `schedule<typeof part>(…)`, and is never set. */
   readonly signatureTypes?: { readonly commands: Commands };
 }
@@ -36,9 +38,10 @@ export interface Model<Members, State, Events, Erases, Role> {
     Commands extends object = NoFunctions,
     Queries extends object = NoFunctions,
     Names extends PropertyKey = never,
+    const Jobs = unknown,
   >(functions: {
     readonly commands?: Commands &
-      CommandsOver<State, Events, NoInfer<Names>, Erases, Role> &
+      CommandsOver<State, Events, NoInfer<Names>, Erases | Starts<NoInfer<Jobs>>, Role> &
       Synchronous<Commands> &
       WithoutAssumedArguments<Commands> &
       Record<Names, unknown>;
@@ -48,7 +51,9 @@ export interface Model<Members, State, Events, Erases, Role> {
       WithoutAssumedArguments<Queries>;
     /** As in `defineService`, for this part's commands. */
     readonly recurring?: NoInfer<Recurring<Commands>>;
-  }): ServicePart<Commands, Queries>;
+    /** As in `defineService`. Other parts start them with `startJob<typeof part>`. */
+    readonly jobs?: JobsOver<Jobs, State, DefinedContext<Events, Names, Erases | Starts<Jobs>, Role>>;
+  }): ServicePart<Commands, Queries, Jobs>;
   /**
    * The model's members with the functions of all parts, for `defineService`. Throws a TypeError if two parts
    * use one name.
@@ -115,7 +120,7 @@ const MODEL_NAMES = {
   attachments: true,
   channels: true,
 } as const;
-const PART_NAMES = { commands: true, queries: true, recurring: true } as const;
+const PART_NAMES = { commands: true, queries: true, recurring: true, jobs: true } as const;
 
 /**
  * Declares the members of a definition on which the types of its functions depend. Each file then makes a
@@ -156,12 +161,14 @@ export function defineModel(members: object): object {
         commands: functions.commands ?? {},
         queries: functions.queries ?? {},
         recurring: functions.recurring ?? {},
+        jobs: functions.jobs ?? {},
       };
     },
     join: (...parts: ServicePart[]) => ({
       ...members,
       commands: joined(parts, "commands"),
       queries: joined(parts, "queries"),
+      ...(parts.some(({ jobs }) => Object.keys(Object(jobs)).length > 0) && { jobs: joined(parts, "jobs") }),
       ...(parts.some(({ recurring = {} }) => Object.keys(recurring).length > 0) && {
         recurring: Object.assign({}, ...parts.map(({ recurring }) => recurring)),
       }),
@@ -169,12 +176,12 @@ export function defineModel(members: object): object {
   };
 }
 
-function joined(parts: readonly ServicePart[], kind: "commands" | "queries"): object {
+function joined(parts: readonly ServicePart[], kind: "commands" | "queries" | "jobs"): object {
   const all = new Map<string, unknown>();
   for (const [index, part] of parts.entries()) {
     if (typeof part?.[kind] !== "object")
       throw new TypeError(`join: argument ${index + 1} is not a result of part()`);
-    for (const [name, defined] of Object.entries(part[kind])) {
+    for (const [name, defined] of Object.entries(part[kind] as object)) {
       if (all.has(name)) throw new TypeError(`join: two parts have ${kind} called ${name}`);
       all.set(name, defined);
     }

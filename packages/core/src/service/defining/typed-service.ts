@@ -3,13 +3,21 @@ import { rulesOf } from "../../kernel/rules.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { DecodeError } from "../../wire/reader.ts";
 import { takeReferences, withoutTaken } from "../calling/attachment.ts";
-import { CallContext, type Declarations, ErasingContext } from "../calling/call-context.ts";
+import {
+  CallContext,
+  type CallIdentity,
+  type Declarations,
+  ErasingContext,
+} from "../calling/call-context.ts";
 import { applyResultSchema, type FunctionParts, internalCommandError } from "../calling/checked-function.ts";
+import type { ServiceJobs } from "../calling/job-calls.ts";
+import type { DeclaredJobs } from "../calling/job-declarations.ts";
 import { plainContext } from "../calling/plain-context.ts";
 import { requireRole } from "../calling/roles.ts";
 import { checkWriters, setCallRunning, setCallUndeclared } from "../calling/sealed.ts";
 import { endLabelWatch, refuseUnchecked, watchLabels } from "../calling/unchecked-labels.ts";
 import { type Invocation, isGuarded } from "../interface/invocation.ts";
+import { JOB_NAME_PREFIX, type JobCall, jobOfCall } from "../interface/job-work.ts";
 import { checkFirstSize } from "../interface/plain-limit.ts";
 import {
   InvalidArguments,
@@ -35,6 +43,7 @@ import type { StoredForm } from "../versions/conversion.ts";
 import { convertBack, convertForward, type Route, routeOfCall } from "../versions/routes.ts";
 import { describeService } from "./describe-service.ts";
 import { type Beginning, foundState } from "./founding.ts";
+import { type JobCommand, runJobCommand } from "./job-command.ts";
 
 /** The parts of a service's definition that `defineService` passes to the state machine. */
 export interface ServiceParts<State> extends Declarations {
@@ -45,6 +54,7 @@ export interface ServiceParts<State> extends Declarations {
   readonly refusals: readonly DeclaredRefusal[];
   readonly roles?: readonly string[] | undefined;
   readonly contract: Contract;
+  readonly jobs: DeclaredJobs | undefined;
   readonly recurring?: Service["recurring"];
 }
 
@@ -88,7 +98,10 @@ export class TypedService<State> implements Service {
   }
 
   apply(operation: Uint8Array, invocation?: Invocation): Uint8Array {
-    const call = this.#parse(operation, this.#parts.commands, invocation);
+    const [name, args] = this.#decode(operation, invocation);
+    const job = invocation?.isScheduled === true ? this.#jobOf(name, args) : undefined;
+    if (job !== undefined) return this.#applyJob(job, args as JobCall, operation, invocation as Invocation);
+    const call = this.#find({ bytes: operation, name, args }, this.#parts.commands, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
     this.#isProvisional = false;
     // The result is encoded inside the change, so that a result that cannot be encoded undoes the command.
@@ -101,7 +114,9 @@ export class TypedService<State> implements Service {
   query(question: Uint8Array, invocation?: Invocation): Uint8Array {
     // No client causes a query that is marked as scheduled: it is the replica's question about an attachment.
     const { queries, attachments = queries } = this.#parts;
-    const call = this.#parse(question, invocation?.isScheduled === true ? attachments : queries, invocation);
+    const [name, args] = this.#decode(question, invocation);
+    const functions = invocation?.isScheduled === true ? attachments : queries;
+    const call = this.#find({ bytes: question, name, args }, functions, invocation);
     if (this.#awaitsFounding) this.#makeFirstState(undefined);
     return this.#heldState.read(
       (state) => functionGuard().call(() => this.#run(call, state, invocation, null)),
@@ -120,14 +135,74 @@ export class TypedService<State> implements Service {
     return describeService(this.id, this.#parts, isGuarded({ versionLevel }));
   }
 
-  /**
-   * Parses a call, and looks up the function that takes it. Throws if this version does not take calls of the
-   * caller's version, or if the caller lacks the function's role.
-   */
-  #parse(bytes: Uint8Array, functions: Declarations["commands"], invocation?: Invocation): ParsedCall {
+  #decode(bytes: Uint8Array, invocation: Invocation | undefined): ReturnType<typeof parseCall> {
     const work = invocation?.work;
     if (work !== undefined) work.units += WORK.typedCall + bytes.length / WORK.decodedBytesPerUnit;
-    const [name, args] = parseCall(bytes);
+    return parseCall(bytes);
+  }
+
+  /** The job for which the replica has made a command, if it has. */
+  #jobOf(name: string, args: unknown): string | undefined {
+    return this.#parts.commands.has(name) || this.#heldState.jobs === undefined
+      ? undefined
+      : jobOfCall(name, args);
+  }
+
+  #applyJob(name: string, call: JobCall, bytes: Uint8Array, invocation: Invocation): Uint8Array {
+    const inContext: JobCommand["inContext"] = (identity, code) => {
+      const context = this.#contextOf(invocation, this.#declarations, bytes, identity);
+      try {
+        checkResult(code(plainContext(context, true, this.#parts.channels !== undefined, invocation)));
+        context.checkSent();
+      } finally {
+        context.end();
+      }
+    };
+    const run = (state: State): Uint8Array => {
+      try {
+        setCallRunning(true);
+        return encodeResult(
+          runJobCommand(this.#jobs, { name, call, state, invocation, inContext }),
+          undefined,
+        );
+      } finally {
+        setCallRunning(false);
+        invocation.check();
+      }
+    };
+    if (invocation.work?.usage !== undefined) invocation.work.usage.name = JOB_NAME_PREFIX + name;
+    return this.#heldState.change((state) => functionGuard().call(() => run(state)), invocation);
+  }
+
+  get #jobs(): ServiceJobs {
+    return { declared: this.#parts.jobs, stored: this.#heldState.jobs };
+  }
+
+  #contextOf(
+    invocation: Invocation | undefined,
+    declarations: Declarations | null,
+    bytes: Uint8Array,
+    identity?: CallIdentity,
+  ): CallContext {
+    const Context = declarations?.attachments === undefined ? CallContext : ErasingContext;
+    return new Context(invocation, declarations, {
+      bytes,
+      roles: this.#parts.roles,
+      jobs: this.#jobs,
+      identity,
+    });
+  }
+
+  /**
+   * Looks up the function that takes a call. Throws if this version does not take calls of the caller's version, or if
+   * the caller lacks the function's role.
+   */
+  #find(
+    { bytes, name, args }: { bytes: Uint8Array; name: string; args: unknown },
+    functions: Declarations["commands"],
+    invocation?: Invocation,
+  ): ParsedCall {
+    const work = invocation?.work;
     const tag = versionOf(bytes);
     // An upgrade tags the scheduled commands, so one without a tag is of this version.
     const isOwn = tag === undefined && invocation?.isScheduled === true;
@@ -155,8 +230,7 @@ export class TypedService<State> implements Service {
     const { run, resultSchema } = target;
     const isCommand = declarations !== null;
     const sends = declarations?.channels !== undefined;
-    const Context = declarations?.attachments === undefined ? CallContext : ErasingContext;
-    const context = new Context(invocation, declarations, this.#parts.roles, call.bytes);
+    const context = this.#contextOf(invocation, declarations, call.bytes);
     try {
       setCallRunning(true);
       const given = convertForward(route, args);

@@ -1,4 +1,8 @@
+import type { JobWork } from "./job-work.ts";
 import type { Preparation } from "./preparation.ts";
+
+/** The code of the refusal to read an entry whose conversion fails. */
+export const CONVERSION_FAILED = "CONVERSION_FAILED";
 
 /** An entry that could not be converted or indexed. */
 export interface FailedEntry {
@@ -68,4 +72,5 @@ export interface BackgroundWork {
   /** May change the state, so it must be called directly before each checkpoint, and only then. */
   beforeCheckpoint(): void;
   readonly preparation: Preparation;
+  readonly jobs: JobWork;
 }

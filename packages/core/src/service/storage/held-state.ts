@@ -1,11 +1,14 @@
 import type { Invocation } from "../interface/invocation.ts";
 import type { PagedState } from "../interface/service.ts";
 import type { LayoutRules } from "./collection-rules.ts";
+import type { StoredJobs } from "./stored-jobs.ts";
 
 /** A service's state, which each command changes atomically. */
 export interface HeldState<State> {
   /** The state as pages, for checkpoints. */
   readonly pages: PagedState;
+  /** Present for collections, at a feature level with jobs. */
+  readonly jobs?: StoredJobs | undefined;
   /** Takes the key functions, conversions or serialization of an equal definition. */
   useFunctions?(functions: StateFunctions): void;
   /** Stores and counts as this feature level does, from the next call on. */

@@ -13,6 +13,7 @@ interface Feature {
 const FEATURES: readonly Feature[] = [
   { rule: "searches", name: "an index with several keys", isUsed: hasSeveralKeys },
   { rule: "keptFailures", name: "recurring commands", isUsed: ({ recurring }) => recurring !== undefined },
+  { rule: "jobs", name: "jobs", isUsed: ({ jobs }) => jobs !== undefined },
 ];
 
 /** Why one of these versions cannot run at a feature level, with the remedy; null if all can. */

@@ -1,5 +1,6 @@
 import { unlessMalformed } from "../../wire/reader.ts";
 import { causeOf } from "../collections/errors.ts";
+import { jobOfCall } from "../interface/job-work.ts";
 import type { PendingCommands } from "../interface/pending-commands.ts";
 import { InvalidArguments } from "../interface/service.ts";
 import { versionOf, withVersion } from "../interface/version-tag.ts";
@@ -38,7 +39,8 @@ function refusedAmong(commands: Iterable<Uint8Array>, running: ServiceVersion, c
   const refused = new Set<string>();
   for (const command of commands) {
     const version = versionOf(command) ?? running.version;
-    const name: unknown = Object(unlessMalformed(() => decodeJson(command)))[0];
+    const { 0: name, 1: argument } = Object(unlessMalformed(() => decodeJson(command)));
+    if (jobOfCall(name, argument) !== undefined) continue;
     if (typeof name === "string" && routeOf(contract, "calls", version, name) === null)
       refused.add(`${name} of version ${version}`);
   }
@@ -58,6 +60,8 @@ export function tagScheduled(pending: PendingCommands, running: ServiceVersion):
 /** Why a version could not run a scheduled command; null if it can. `assumed` is for one without a tag. */
 export function flawOfCommand(command: Uint8Array, assumed: string, contract: Contract): string | null {
   const { 0: name, 1: argument } = Object(unlessMalformed(() => decodeJson(command)));
+  // A job belongs to no version. It stops if the running one cannot continue it.
+  if (jobOfCall(name, argument) !== undefined) return null;
   const route = routeOf(contract, "calls", versionOf(command) ?? assumed, String(name));
   const target = route && contract.commands.get(route.name);
   if (!(route && target))

@@ -1,3 +1,4 @@
+import type { DeclaredJobs } from "../calling/job-declarations.ts";
 import type { CallLimits } from "../interface/call-limits.ts";
 import { IN_PLACE_ADVICE } from "../interface/in-place-advice.ts";
 import type { Service, ServiceId } from "../interface/service.ts";
@@ -44,6 +45,7 @@ export interface ServiceVersion extends ServiceId {
   readonly allow?: Service["allow"];
   readonly rules?: Service["rules"];
   readonly recurring?: Service["recurring"];
+  readonly jobs?: DeclaredJobs | undefined;
   /** The limits of a call in the realm. */
   readonly callLimits?: CallLimits | undefined;
   /** The version from which a cluster can be upgraded to this one. */

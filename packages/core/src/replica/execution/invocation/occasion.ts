@@ -43,6 +43,8 @@ export interface Occasion {
    */
   readonly origin: Digest | null;
   readonly isScheduled: boolean;
+  /** Whether the command is a job's, which must not use the room that the quota keeps for scheduled commands. */
+  readonly isOfJob?: boolean | undefined;
   /** As `Invocation.isForOldLibrary`. */
   readonly isForOldLibrary?: boolean | undefined;
   readonly seq: SequenceNumber;

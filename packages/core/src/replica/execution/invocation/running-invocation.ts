@@ -163,7 +163,8 @@ export class RunningInvocation implements Invocation {
   beginCommand(): void {
     this.#isInCommand = true;
     const { quota } = this.#around.replica;
-    if (quota?.isActive === true) quota.begin(this.caller, this.isScheduled);
+    if (quota?.isActive === true)
+      quota.begin(this.caller, this.isScheduled && this.#around.occasion.isOfJob !== true);
   }
 
   /**

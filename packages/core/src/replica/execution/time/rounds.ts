@@ -17,6 +17,8 @@ export interface RoundTask<Entry> {
    * this answer, so replicas may differ in it.
    */
   isBehind?(): boolean;
+  /** Whether replicas pause between its paced rounds for as long as these take. */
+  readonly leavesHalf?: true;
   /** As in {@link RoundDemand}. */
   holdsTime?(): boolean;
   pausesLeases?(): boolean;
@@ -45,6 +47,11 @@ export class Rounds<Entry = never> implements RoundDemand {
 
   get hasPacedWork(): boolean {
     return this.#tasks.some((task) => task.due === "paced" && task.hasWork());
+  }
+
+  /** Whether paced work must leave half of the time to calls. */
+  get leavesHalf(): boolean {
+    return this.#tasks.some((task) => task.leavesHalf && task.hasWork());
   }
 
   /** Whether a limit has left work for later entries that could run now. */

@@ -38,6 +38,20 @@ export const WORK_LIMITS = {
   deletionStepMax: 30_000,
 } as const;
 
+/** How jobs share the execution with calls, in units of work. */
+export const JOB_WORK = {
+  /** All jobs together in one round. Calls that keep the replicas busy do at least this much between two rounds. */
+  perRound: WORK_LIMITS.earlyRoundDebt as number,
+  /** A job's command gets as many entries as take about this much, within the next two numbers. */
+  perCommand: 5_000,
+  firstSize: 16,
+  sizeMax: 1_000,
+  /** The least work of a command. */
+  commandMin: 80,
+  /** After a command has failed, so many others do not grow. Its entries may have exceeded a limit together. */
+  steadyCommands: 8,
+} as const;
+
 /** The limits of one account's scheduled commands of one function, in units of work. */
 export const QUEUE_LIMITS = {
   /** Other accounts wait for the due commands until these have spent this much. */

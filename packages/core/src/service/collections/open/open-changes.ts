@@ -176,7 +176,9 @@ export class OpenChanges implements Changes, RunningCall {
 
   record(name: string): Uint8Array | undefined {
     this.observer?.read(name);
-    const bytes = this.map.get(name, true);
+    const pending = this.#records?.get(name)?.();
+    if (pending === null) return undefined;
+    const bytes = pending === undefined ? this.map.get(name, true) : encodeUtf8(pending);
     this.work.units += WORK.read + (bytes?.length ?? 0) / WORK.readBytesPerUnit;
     return bytes;
   }

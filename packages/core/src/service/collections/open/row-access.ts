@@ -62,7 +62,8 @@ export class RowAccess implements EntryAccess<OpenEntry> {
     this.#changes = changes;
   }
 
-  #open(key: unknown): OpenEntry {
+  /** The entry with a key as a service gives it. It need not exist. */
+  open(key: unknown): OpenEntry {
     const keys = this.#keys;
     const { keyType } = this.#table.rules;
     return keys.read(
@@ -73,19 +74,19 @@ export class RowAccess implements EntryAccess<OpenEntry> {
   }
 
   get(key: unknown): Json | undefined {
-    return this.#valueOf(this.#open(key));
+    return this.#valueOf(this.open(key));
   }
 
   has(key: unknown): boolean {
-    return this.#open(key).row !== null;
+    return this.open(key).row !== null;
   }
 
   set(key: unknown, value: Json): void {
-    this.#write(this.#open(key), value);
+    this.#write(this.open(key), value);
   }
 
   insert(key: unknown, value: Json): boolean {
-    const entry = this.#open(key);
+    const entry = this.open(key);
     if (entry.row !== null) return false;
     this.#write(entry, value);
     return true;
@@ -93,7 +94,7 @@ export class RowAccess implements EntryAccess<OpenEntry> {
 
   delete(key: unknown): boolean {
     const values = this.#changes.checkWritable();
-    const entry = this.#open(key);
+    const entry = this.open(key);
     if (entry.row === null) return false;
     values.use(entry);
     this.#table.delete(entry);

@@ -40,6 +40,11 @@ import type { Snapshot } from "./snapshots.ts";
 /** What the indexes have of a row. */
 type Indexed = Pick<RowHeader, "keys" | "amounts">;
 
+interface WriteFollower {
+  /** Is called before an entry gets a row with these index keys or, for null, is deleted. */
+  beforeWrite(collection: string, entry: OpenEntry, keys: ByteRange | null): void;
+}
+
 const NO_ROW: Indexed = { keys: NO_BYTES, amounts: NO_BYTES };
 const NO_LAYOUTS: readonly string[] = [];
 
@@ -48,13 +53,20 @@ export class RowTable extends Table {
   declare readonly keys: KeySpace;
   readonly forms: RowForms;
   readonly #changes: OpenChanges;
+  readonly #jobs: WriteFollower;
   readonly #indexes: KeySpace[] = [];
   /** A wider layout for the values that commands have stored as JSON since the last checkpoint. */
   #wanted: { readonly layout: RowLayout; readonly declared: RowLayout } | undefined = undefined;
 
-  constructor(name: string, rules: CollectionRules, storage: Storage, changes: OpenChanges) {
+  constructor(
+    name: string,
+    rules: CollectionRules,
+    storage: Storage,
+    { changes, jobs }: { changes: OpenChanges; jobs: WriteFollower },
+  ) {
     super(name, rules, storage);
     this.#changes = changes;
+    this.#jobs = jobs;
     this.forms = new RowForms(this, changes.memory);
   }
 
@@ -229,6 +241,7 @@ export class RowTable extends Table {
   /** Writes an entry and its rows in the indexes, without any check. */
   #storeRow(layout: Layout, entry: OpenEntry, old: RowHeader | null, next: RowHeader | null): void {
     this.catalog.saveFitted(layout);
+    this.#jobs.beforeWrite(this.name, entry, next?.keys ?? null);
     const from = old ?? NO_ROW;
     const to = next ?? NO_ROW;
     if (!(areSameBytes(from.keys, to.keys) && areSameBytes(from.amounts, to.amounts)))

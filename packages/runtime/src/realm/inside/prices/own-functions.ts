@@ -50,7 +50,7 @@ const OF_REFUSAL = { "() is": null };
 const OWN_PRICES: Readonly<Record<string, Readonly<Record<string, OwnPrice | null>>>> = {
   "a context": {
     "caller callerName now id scheduled random emit schedule cancel send risingId user roles erase": null,
-    "failures repeatFailure dismissFailure": null,
+    "failures repeatFailure dismissFailure startJob job": null,
   },
   "a collection": { [`get has set insert delete index ${OF_HANDLE}`]: null },
   "an index": { [OF_HANDLE]: null },
