@@ -24,9 +24,9 @@ defineService({
   },
 });
 
-// @ts-expect-error: no such command
 defineService({
   ...plain,
+  // @ts-expect-error: no such command
   channels: { erp: { message: Booking, answer: "boked" } },
   commands: { booked: internal(() => 0) },
 });

@@ -74,6 +74,14 @@ interface Checking<Commands, Queries> {
   readonly queries?: WithoutAssumedArguments<Queries>;
 }
 
+/**
+ * TypeScript first tries all overloads with stricter rules, which a conversion with `any` fails. A definition with
+ * collections must not pass as a plain one then, because that would fix the types of its functions' parameters.
+ */
+interface WithoutCollections {
+  readonly collections?: undefined;
+}
+
 /** The names that `schedule` takes: any text, if the commands' names are not known. */
 type Schedulable<Names> = [Names] extends [never] ? string : NoInfer<Names>;
 
@@ -144,6 +152,7 @@ export function defineService<
     Access,
     Channels
   > &
+    WithoutCollections &
     Naming<Names> &
     Checking<Commands, Queries> &
     NamingChannels<Channels> &
@@ -180,7 +189,7 @@ export function defineService<
         Channels,
         Jobs
       >
-    | ServiceDefinition<
+    | (ServiceDefinition<
         State,
         Commands,
         Queries,
@@ -192,7 +201,8 @@ export function defineService<
         Role,
         Access,
         Channels
-      >
+      > &
+        WithoutCollections)
   ) &
     Naming<Names> &
     Checking<Commands, Queries> &
