@@ -1,6 +1,7 @@
 // What is compared: general cases for each name in listed-globals.txt, and further cases for what reads a format.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { TEMPORAL_RECEIVERS } from "../temporal-receivers.ts";
 import { FORMAT_CASES } from "./format-cases.ts";
 import { itemsOf, listed, type Pool, poolsOf } from "./operands.ts";
 
@@ -16,6 +17,7 @@ export interface Probe {
 const TYPED = "Uint8Array.of(3, 1, 2) ¦ Float64Array.of(NaN, -0, 0, 1.5) ¦ BigInt64Array.of(2n, -1n)";
 /** Instances of the classes for which `new` without arguments gives no useful one. */
 const RECEIVERS: Record<string, string> = {
+  ...TEMPORAL_RECEIVERS,
   AggregateError: "new AggregateError([1])",
   Array: '[3, 1, 2] ¦ [] ¦ ["b", , undefined, ["a"]] ¦ Object.freeze([2, 1])',
   ArrayBuffer: "new ArrayBuffer(4) ¦ new ArrayBuffer(4, { maxByteLength: 8 })",
@@ -26,8 +28,9 @@ const RECEIVERS: Record<string, string> = {
   DataView: "new DataView(new ArrayBuffer(9))",
   Date: "new Date(1e12) ¦ new Date(NaN) ¦ new Date(-8.64e15)",
   Function: "function f(a) { return [this, a]; } ¦ Math.max",
-  "Iterator.from":
+  Iterator:
     "[1, 2].values() ¦ Iterator.from({ next: () => ({ done: true }) }) ¦ [1, 2].values().map((x) => x)",
+  "Iterator.from": "Iterator.from([1, 2])",
   Map: 'new Map([[1, 2], ["a", 3]])',
   Number: "0.5 ¦ -1234.5678 ¦ 1e21 ¦ NaN",
   Object: "{ a: 1 } ¦ Object.freeze({ a: 1 })",

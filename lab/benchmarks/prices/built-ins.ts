@@ -1,11 +1,13 @@
 // An operation for each name in listed-globals.txt, which a test keeps equal to what a service can reach.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { TEMPORAL_RECEIVERS } from "../temporal-receivers.ts";
 import { type Choose, itemsOf, type Operation } from "./case.ts";
 import { caseOf } from "./operands.ts";
 
 /** Instances of the classes for which `new` without arguments gives no large one. */
 const RECEIVERS: Record<string, string> = {
+  ...TEMPORAL_RECEIVERS,
   Array: "$list ¦ $list ¦ $list ¦ $list ¦ $exotic",
   ArrayBuffer: "new ArrayBuffer(N) ¦ new ArrayBuffer(N, { maxByteLength: 64 * N })",
   BigInt: "$bigint",
@@ -15,6 +17,7 @@ const RECEIVERS: Record<string, string> = {
   Date: "new Date(1e12)",
   Error: "new Error($text)",
   Function: "$callback",
+  Iterator: "$list ¦ $set",
   "Iterator.from": "$list ¦ $set",
   Map: "$map",
   Number: "$number",
@@ -56,14 +59,14 @@ function callsOf(self: string, name: string, target: string, args: string): stri
 
 /** Whether Node has this member as a getter, which no case could call. */
 function isAccessor(type: string, name: string): boolean {
-  const made = Object(Reflect.get(globalThis, type));
+  const made = type.split(".").reduce((owner, key) => Object(owner[key]), Object(globalThis));
   const owners = type === "globalThis" ? [] : [made, Object(made.prototype)];
   return owners.some((owner) => Object.getOwnPropertyDescriptor(owner, name)?.get !== undefined);
 }
 
 function formOf(owner: string, name: string, choose: Choose): string {
   const [type = "", inherited] = owner.split(".prototype");
-  const isIterator = type === "Iterator.from";
+  const isIterator = type.startsWith("Iterator") && inherited !== undefined;
   const instance = isIterator ? "self.values()" : "self";
   const self = inherited === undefined ? owner.replace("BigInt64Array.__proto__", "Float64Array") : instance;
   const target = `${isIterator ? "[].values()" : owner}.${name}`;

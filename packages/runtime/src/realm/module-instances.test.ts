@@ -63,7 +63,7 @@ const CASES: Record<string, string> = {
 };
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "destiny-modules-")));
-const realm = new Realm(false);
+const realm = new Realm();
 let graph: ModuleGraph;
 let inNode: unknown[];
 

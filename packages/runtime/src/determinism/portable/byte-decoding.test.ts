@@ -41,9 +41,11 @@ test.each([
   );
 });
 
-test.each([[1], ["", null], ["", { alphabet: "hex" }], ["", { lastChunkHandling: "" }]])(
-  "fromBase64 refuses the arguments %j and %j",
-  (text, options) => {
-    expect(() => BYTE_FUNCTIONS.fromBase64(text, options)).toThrow(TypeError);
-  },
-);
+test.each<[unknown, unknown]>([
+  [1, undefined],
+  ["", null],
+  ["", { alphabet: "hex" }],
+  ["", { lastChunkHandling: "" }],
+])("fromBase64 refuses the arguments %j and %j", (text, options) => {
+  expect(() => BYTE_FUNCTIONS.fromBase64(text, options)).toThrow(TypeError);
+});

@@ -64,6 +64,10 @@ function evaluate(script: string): TemporalLibrary {
     context[name] = function refusal(message?: string): Refusal {
       return new OwnRefusal(name, message);
     };
+  // The library prints the whole numbers of a duration with this method, which gives the digits of the machine's locale.
+  context["Number"].prototype.toLocaleString = function (this: number): string {
+    return String(BigInt(this));
+  };
   // Without a `process`, the library computes a text for debuggers in each new object.
   context["process"] = {};
   return {

@@ -1,3 +1,4 @@
+import { execFileSync } from "node:child_process";
 import { hash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
@@ -88,6 +89,19 @@ test("the results of each feature level never change", () => {
   });
 });
 
+test("the machine's locale, zone and Intl change no result", () => {
+  const module = new URL("../../../dist/determinism/portable/temporal.js", import.meta.url);
+  const script = `import { makeTemporal } from "${module}";
+    const digits = (12).toLocaleString();
+    Intl.DateTimeFormat = globalThis.Temporal = undefined;
+    const { Duration, ZonedDateTime } = makeTemporal({ count() {}, nest: (run) => run(), onMade() {} });
+    console.log(digits, [Duration.from({ days: 12 }), new ZonedDateTime(0n, "Europe/Berlin")].join(" "));`;
+  const env = { ...process.env, LC_ALL: "ar_EG.UTF-8", TZ: "Pacific/Chatham" };
+  expect(
+    execFileSync(process.execPath, ["--input-type=module", "-e", script], { env, encoding: "utf8" }),
+  ).toBe("\u0661\u0662 P12D 1970-01-01T01:00:00+01:00[Europe/Berlin]\n");
+});
+
 test("the classes have the members of Node's own", () => {
   const membersOf = (T: Namespace) =>
     Object.getOwnPropertyNames(T).map((name) => {
@@ -114,6 +128,6 @@ test("classes can be extended, and arguments are converted as the standard says"
   expect(new Day(2027, text, 1).add({ days: text }).toString()).toBe("2027-07-08");
   expect(new Day(2027, 1, 1)).toBeInstanceOf(Day);
   expect(() => own.PlainDate.prototype.add.call({}, { days: 1 })).toThrow(TypeError);
-  expect(() => own.PlainDate.from({ year: Symbol() as never })).toThrow(TypeError);
+  expect(() => own.PlainDate.from({ year: Symbol() } as never)).toThrow(TypeError);
   expect(() => +new Day(2027, 1, 1)).toThrow(TypeError);
 });

@@ -9,8 +9,8 @@ type InnerClass = TemporalLibrary["classes"][string];
 
 const CLASSES =
   "PlainDate PlainTime PlainDateTime ZonedDateTime Duration Instant PlainYearMonth PlainMonthDay".split(" ");
-const GETTER_STEPS = 60;
-const FUNCTION_STEPS = 400;
+const GETTER_STEPS = 100;
+const FUNCTION_STEPS = 500;
 /** These may search for a date, and round to a unit whose length varies. */
 const DIFFERENCE_STEPS = 2_000;
 const DIFFERENCES = ["until", "since", "round", "total"];
@@ -20,8 +20,10 @@ const ZONE_FACTOR = 2;
 function stepsOf(className: string, name: string, isGetter: boolean): number {
   const factor = className === "ZonedDateTime" ? ZONE_FACTOR : 1;
   if (isGetter) return factor * (name === "hoursInDay" ? FUNCTION_STEPS : GETTER_STEPS);
-  const isDifference = DIFFERENCES.includes(name) || (className === "Duration" && name === "compare");
-  return factor * (isDifference ? DIFFERENCE_STEPS : FUNCTION_STEPS);
+  // A duration may be relative to a time in a zone.
+  if (className === "Duration" && [...DIFFERENCES, "compare"].includes(name))
+    return ZONE_FACTOR * DIFFERENCE_STEPS;
+  return factor * (DIFFERENCES.includes(name) ? DIFFERENCE_STEPS : FUNCTION_STEPS);
 }
 
 function refuseLocale(this: object): string {
