@@ -28,6 +28,8 @@ const JSON_FUNCTIONS = {
 function* chain(sources: readonly Iterable<unknown>[]): Generator<unknown> {
   for (const source of sources) for (const item of source) yield item;
 }
+// All its results inherit from its `prototype`.
+freezeClass(chain);
 
 function concat(...sources: Iterable<unknown>[]): Generator<unknown> {
   for (const source of sources)

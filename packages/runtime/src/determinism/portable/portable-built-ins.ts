@@ -119,6 +119,10 @@ export function installPortableMethods(): void {
   const isInherited = (owner: object): boolean =>
     [ITERATOR_PROTOTYPE, Object, Error].includes(owner) ||
     (owner !== String.prototype && Object.hasOwn(owner, "constructor"));
+  // With the rule `node26Language`, a service reaches Node's own functions behind these accessors.
+  for (const [owner, members] of NODE_20_MEMBERS.filter(([each]) => isInherited(each)))
+    for (const name of Object.keys(members))
+      Object.freeze(Object.getOwnPropertyDescriptor(owner, name)?.value);
   replaceInProcess(isInherited);
 }
 
