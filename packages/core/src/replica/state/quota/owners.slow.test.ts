@@ -11,7 +11,10 @@ import { encodeOperation, OperationKind } from "../../../service/interface/opera
 import type { Service } from "../../../service/interface/service.ts";
 import { Convertible } from "../../../service/versions/convertible.ts";
 import { decodeOutcome, OutcomeCode } from "../../../wire/clients/reply.ts";
+import { SERVICE_CALLER } from "../../../wire/clients/service-caller.ts";
+import { accountOf } from "../../../wire/clients/user-id.ts";
 import { toHex } from "../../../wire/hex.ts";
+import { Shares } from "../retention/shares.ts";
 import { PAYERS_MAX } from "./payers.ts";
 
 /** A length of 0 deletes the entry. */
@@ -35,6 +38,15 @@ const notes = defineService({
       else notes.set(key, { text: "x".repeat(length) });
     },
     later: (_, write: Write, { schedule }) => void schedule(1, "write", write),
+    begin: (_state, _, { startJob }) => void startJob("append"),
+  },
+  jobs: {
+    append: {
+      over: "notes",
+      each(_, [, note]) {
+        note.text += "appends";
+      },
+    },
   },
 });
 
@@ -80,9 +92,10 @@ class Cluster {
     return outcome.ok;
   }
 
-  schedule(name: string, ...write: Write): void {
-    this.stage.execute(...timed(1, this.#request(name, notes.command("later", write))));
-    this.stage.agree(2_000);
+  /** Runs a command, and what that leaves to the background. */
+  start(name: string, command: Uint8Array): void {
+    this.stage.execute(...timed(1, this.#request(name, command)));
+    for (let round = 0; round < 5; round += 1) this.stage.agree(2_000);
   }
 
   reopen(how: "restart" | "raise" | "restore", service = this.#subject.create()): void {
@@ -173,8 +186,26 @@ test("a scheduled command's caller pays for what it adds to the entry of another
   const cluster = new Cluster(NOTES, ["ann", "bob"], 1_000);
   cluster.write("ann", "k", 700);
   const [paid] = cluster.usages;
-  cluster.schedule("bob", "k", 707);
+  cluster.start("bob", notes.command("later", ["k", 707]));
   expect(cluster.usages).toEqual([paid, 7]);
+});
+
+test("a job's starter pays for what it adds, and gets that back when the creator deletes", () => {
+  const cluster = new Cluster(NOTES, ["ann", "bob"], 10_000);
+  for (const key of "abc") cluster.write("ann", key, 700);
+  const [paid] = cluster.usages;
+  cluster.start("bob", notes.command("begin"));
+  expect(cluster.usages).toEqual([paid, 21]);
+  for (const key of "abc") cluster.write("ann", key, 0);
+  expect(cluster.usages).toEqual([0, 0]);
+});
+
+test("the share for each client does not apply to recurring commands", () => {
+  const shares = new Shares({ shareBytes: 1_000 });
+  expect([keyOf("ann"), accountOf(SERVICE_CALLER)].map((each) => shares.of(each))).toEqual([
+    1_000,
+    undefined,
+  ]);
 });
 
 test("a share counts an entry's rows in indexes", () => {

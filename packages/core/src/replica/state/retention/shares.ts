@@ -1,5 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Parameters } from "../../../parameters.ts";
+import { SERVICE_CALLER } from "../../../wire/clients/service-caller.ts";
 import { fromHex } from "../../../wire/hex.ts";
 import { toDigest } from "../../../wire/reader.ts";
 
@@ -20,6 +21,7 @@ export class Shares {
 
   /** Undefined for an identity without a share. */
   of(identity: Digest): number | undefined {
-    return this.named.get(identity) ?? this.#usualBytes;
+    // One share would not hold what recurring commands store for all clients.
+    return identity === SERVICE_CALLER ? undefined : (this.named.get(identity) ?? this.#usualBytes);
   }
 }
