@@ -5,10 +5,12 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { deliverForAll } from "@destiny/cli/dev/dev-deliveries";
+import { present } from "@destiny/core/kernel/invariant";
 import { toHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { readDeliverySettings } from "@destiny/gateway/delivery/settings";
 import { writeClientKey } from "@destiny/node/configuration/key-files";
+import { urlOf } from "@destiny/operator/local/fetch-status";
 import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import { type Connection, connect } from "destiny";
 import { Webhook } from "standardwebhooks";
@@ -110,6 +112,11 @@ test("two gateways deliver past a refused message, a lying replica and lost answ
   expect(existsSync(pathOf("replica-0/lies"))).toBe(true);
 
   expect(await listed("alpina")).toMatchObject([{ id: refused, body: { amount: REFUSED } }]);
+  expect((await destiny("status", "--dir", cluster.local.directory)).stdout).toMatch(/^beacon +erp +1 /m);
+  const ofReplica = await fetch(
+    `${urlOf(present(cluster.local.genesis.replicas[1]?.http ?? undefined, "a port"))}/metrics`,
+  );
+  expect(await ofReplica.text()).toContain('destiny_waiting_messages{organisation="beacon",channel="erp"} 1');
   const dismiss = (name: string) =>
     destiny("messages", "dismiss", String(refused), "--answer", '{"voucher":"none"}', ...as(name));
   expect(await dismiss("beacon")).toMatchObject({ code: 1, stderr: expect.stringContaining("no message") });

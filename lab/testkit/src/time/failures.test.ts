@@ -162,7 +162,7 @@ test.each([{ countMax: 10 }, { bytesMax: 180 }])(
     expect(failures.hasRoom("job", keyOf("ann"))).toBe(true);
     failEntries(office, 1);
     expect(failures.hasRoom("job", keyOf("ann"))).toBe(false);
-    expect([failures.hasRoom("job", keyOf("bob")), failures.hasRoom("answer", keyOf("ann"))]).toEqual([
+    expect([failures.hasRoom("job", keyOf("bob")), failures.hasRoom("recurring", keyOf("ann"))]).toEqual([
       true,
       true,
     ]);

@@ -160,6 +160,7 @@ test("a query changes no message, and its result is neither shared between names
 test("of several acknowledgements only the first answer runs, also across a restart", () => {
   const before = new Cluster();
   const [id] = before.send({ to: "alpina", body: [1] }, { to: "alpina" });
+  expect([...(before.state.time.pendingCommands?.awaited?.() ?? [])]).toHaveLength(2);
   expect(resultIn(before.acknowledge("alpina", 1, '{"voucher": 7}'))).toEqual(Uint8Array.of(1));
   const cluster = new Cluster({ after: before });
   expect(resultIn(cluster.acknowledge("alpina", 1, '{"voucher": 8}'))).toEqual(Uint8Array.of(0));

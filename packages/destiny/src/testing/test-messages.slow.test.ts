@@ -1,3 +1,4 @@
+import { flawAtLevel } from "@destiny/core/service/versions/needed-rules";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import booking from "../../../../tests/support/services/booking-service.ts";
@@ -28,6 +29,7 @@ test("an answer that does not fit fails its command, and the message stays deliv
   const [id = ""] = await tested.client("ann").book({ to: ["alpina"], amount: 5 });
   expect(tested.deliver(id, { voucher: 7 })[0]?.error?.message).toContain("answer.voucher");
   expect(tested.messages).toEqual([]);
+  expect(tested.failures).toMatchObject([{ name: "booked", argument: { id, answer: { voucher: 7 } } }]);
 });
 
 const base = { name: "sender", initial: () => ({}) };
@@ -45,6 +47,31 @@ test.each([
   );
   const service = defineService({ ...base, channels, commands: { send } });
   await expect(testService(service).client("ann").send(call)).rejects.toThrow(cause);
+});
+
+test("a cluster at feature level 9 refuses a version with channels", () => {
+  expect(flawAtLevel([booking], { featureLevel: 9 })).toContain("has channels, which feature level 9 lacks");
+  expect(flawAtLevel([booking], { featureLevel: 10 })).toBeNull();
+});
+
+test("a later version must take the answers to the messages that wait, and gets them converted", async () => {
+  const first = defineService({
+    ...base,
+    channels: { erp: { message: z.null(), answer: "booked" } },
+    commands: {
+      bill: (_state, _, { send }) => send("erp", { to: "a", body: null }),
+      booked: internal(() => null),
+    },
+  });
+  const tested = testService(first);
+  const id = await tested.client("ann").bill();
+  const second = { ...base, version: 2, previous: first, commands: { noted: internal(() => null) } };
+  expect(() => tested.upgrade(defineService(second))).toThrow(
+    "answers to messages that wait (booked of version 1)",
+  );
+  const fromPrevious = { calls: { booked: { name: "noted" } } } as never;
+  const upgraded = tested.upgrade(defineService({ ...second, convertsFrom: 1, fromPrevious }));
+  expect(upgraded.deliver(id)).toEqual([{ command: "booked", at: upgraded.now }]);
 });
 
 test("only the commands of a service with channels have send", async () => {

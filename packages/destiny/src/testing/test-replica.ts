@@ -5,6 +5,7 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { DownloadRefusal } from "@destiny/core/replica/execution/attachment-runner";
+import { awaitedAnswersIn } from "@destiny/core/replica/execution/invocation/message-operations";
 import type { Occasion } from "@destiny/core/replica/execution/invocation/occasion";
 import type { ScheduledCommand } from "@destiny/core/replica/execution/invocation/schedule-changes";
 import { JobRunner } from "@destiny/core/replica/execution/job-runner";
@@ -160,6 +161,7 @@ export class TestReplica {
       return this.execute(operation, gateway).outcome;
     });
     this.#commands = this.#scheduler(keyNames);
+    this.#commands.awaited = () => awaitedAnswersIn(this.messages.table);
     this.#followRecurring();
     this.#runner = new OperationRunner({
       messages: this.messages.table,

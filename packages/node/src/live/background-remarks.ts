@@ -7,7 +7,6 @@ const SUBJECTS: Readonly<Record<FailureKind, string>> = {
   scheduled: "the scheduled command",
   recurring: "the recurring command",
   job: "the job",
-  answer: "the answer on the channel",
 };
 /** What a job waits for. */
 export const AWAITED: Readonly<Record<JobObstacle, string>> = {
@@ -17,6 +16,8 @@ export const AWAITED: Readonly<Record<JobObstacle, string>> = {
   events: "its share of the events",
 };
 const NAMED_MAX = 5;
+/** As in the alert `DestinyBacklogNearlyFull`. */
+const BACKLOG_FILL_MAX = 0.8;
 
 /** The background work, as the replica that has executed most reports it. Version 0.9.0 reports none. */
 export function backgroundOf(statuses: readonly StatusReport[]): BackgroundStatus | undefined {
@@ -41,13 +42,27 @@ export function backgroundRemarksOf(statuses: readonly StatusReport[]): string[]
   const background = backgroundOf(statuses);
   return background === undefined
     ? []
-    : [...heldCommandsOf(background), ...heldJobsOf(background)].map(harmless);
+    : [...heldCommandsOf(background), ...heldJobsOf(background), ...backlogRemarksOf(background)].map(harmless);
 }
 
 function heldJobsOf({ jobs }: BackgroundStatus): string[] {
   return jobs.flatMap(({ name, id, waitsFor }) =>
     isHeld(waitsFor) ? `The job ${name} (${id}) waits for ${AWAITED[waitsFor]}.` : [],
   );
+}
+
+function backlogRemarksOf({ backlogs }: BackgroundStatus): string[] {
+  const remarks = new Set<string>();
+  for (const { organisation, isHeld, fill } of backlogs) {
+    const subject = `messages to ${organisation}`;
+    if (isHeld)
+      remarks.add(`The cluster was restored, so ${subject} wait until it runs destiny messages confirm.`);
+    if (fill > BACKLOG_FILL_MAX)
+      remarks.add(
+        `The backlog of ${subject} is at ${Math.round(100 * fill)}% of its limit: its gateway must deliver them.`,
+      );
+  }
+  return [...remarks];
 }
 
 function heldCommandsOf({ held: { count, names } }: BackgroundStatus): string[] {

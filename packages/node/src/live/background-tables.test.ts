@@ -10,6 +10,7 @@ const reportOf = (executed: number, background: Partial<BackgroundStatus>) =>
     background: {
       failureCount: 0,
       failures: [],
+      backlogs: [],
       held: { count: 0, names: [] },
       recurring: [],
       jobs: [],
@@ -27,6 +28,29 @@ test("the replica that has executed most says which failures wait, in text that 
     "100,001 failures wait to be repeated or dismissed: the job interest (100,000), the recurring command net [2J (1). See destiny failures.",
   ]);
   expect(failureRemarksOf([failed, reportOf(3, {})])).toEqual([]);
+});
+
+test("a backlog has a row, and its organisation a remark if the backlog is nearly full or held", () => {
+  const oldestAt = Date.parse("2027-01-01T01:00Z");
+  const usual = {
+    organisation: "acme",
+    channel: "erp",
+    count: 1_200,
+    bytes: 9,
+    oldestAt,
+    fill: 0.012,
+    isHeld: false,
+  };
+  const reports = [reportOf(1, { backlogs: [usual] })];
+  expect(backgroundTablesOf(reports)).toMatchObject([
+    { rows: [["acme", "erp", "1,200", "2027-01-01 01:00 UTC", "1%"]] },
+  ]);
+  expect(backgroundRemarksOf(reports)).toEqual([]);
+  const backlogs = ["erp", "mail"].map((channel) => ({ ...usual, channel, fill: 0.9, isHeld: true }));
+  expect(backgroundRemarksOf([reportOf(1, { backlogs })])).toEqual([
+    expect.stringContaining("messages to acme wait until it runs destiny messages confirm"),
+    expect.stringContaining("messages to acme is at 90% of its limit"),
+  ]);
 });
 
 test("a recurring command has its next time and its last result, and a remark while it is held", () => {

@@ -9,7 +9,11 @@ export interface BackgroundTable {
   readonly rows: readonly (readonly string[])[];
 }
 
-const TABLES: readonly ((background: BackgroundStatus) => BackgroundTable)[] = [jobTable, recurringTable];
+const TABLES: readonly ((background: BackgroundStatus) => BackgroundTable)[] = [
+  jobTable,
+  recurringTable,
+  messagesTable,
+];
 
 /** The tables of background work that have rows. */
 export function backgroundTablesOf(statuses: readonly StatusReport[]): BackgroundTable[] {
@@ -29,6 +33,20 @@ function jobTable({ jobs }: BackgroundStatus): BackgroundTable {
       id,
       waitsFor === null ? status : `waits for ${AWAITED[waitsFor]}`,
       ...[visited, failed, total].map(formatCount),
+    ]),
+  };
+}
+
+function messagesTable({ backlogs }: BackgroundStatus): BackgroundTable {
+  return {
+    title: "Outgoing messages",
+    headings: ["messages to", "channel", "waiting", "oldest", "of the limit"],
+    rows: backlogs.map(({ organisation, channel, count, oldestAt, fill, isHeld }) => [
+      organisation,
+      channel,
+      formatCount(count) + (isHeld ? " (held)" : ""),
+      formatTime(oldestAt),
+      `${Math.round(100 * fill)}%`,
     ]),
   };
 }

@@ -85,7 +85,7 @@ export const REPLICA_READINGS: readonly Reading<ReplicaStatus>[] = [
   ["scheduled_commands", "Scheduled commands that have not run", ({ time }) => time.scheduled],
   [
     "open_failures",
-    "Scheduled and recurring commands, parts of jobs and answers that have failed, and are not yet repeated or dismissed",
+    "Scheduled and recurring commands and parts of jobs that have failed, and are not yet repeated or dismissed",
     ({ background }) => background?.failureCount ?? 0,
   ],
   [

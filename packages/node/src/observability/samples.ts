@@ -1,4 +1,5 @@
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
+import type { Backlog } from "@destiny/core/replica/state/messages/message-table";
 import type { IssuerUsage } from "@destiny/core/replica/wiring/replica-status";
 import { Counter, Gauge, type Registry } from "@prometheus-io/client";
 import type { StoreStatistics } from "../store/store-types.ts";
@@ -254,6 +255,25 @@ const GATE_ACCOUNTS: Family<GateAccount> = {
   states: ({ gate }) => gate?.accounts ?? [],
 };
 
+const BACKLOGS: Family<Backlog> = {
+  readings: [
+    ["waiting_messages", "Outgoing messages that no gateway has acknowledged", ({ count }) => count],
+    [
+      "oldest_message_timestamp_seconds",
+      "When the oldest of them was sent",
+      ({ oldestAt }) => oldestAt / 1_000,
+    ],
+    [
+      "message_backlog_fill_ratio",
+      "The largest part of its limit that one sender has waiting for the organisation, in all channels",
+      ({ fill }) => fill,
+    ],
+  ],
+  labelNames: ["organisation", "channel"],
+  labels: ({ organisation, channel }) => ({ organisation, channel }),
+  states: ({ core }) => core.background?.backlogs ?? [],
+};
+
 /** Updates the metrics that are derived from the replica's state, at each scrape. */
 export class Samples {
   readonly #registry: Registry;
@@ -268,6 +288,7 @@ export class Samples {
       this.#updaterOf(unlabelledFamily(HOST_READINGS, (source) => source)),
       this.#updaterOf(GATE),
       this.#updaterOf(GATE_ACCOUNTS),
+      this.#updaterOf(BACKLOGS),
       this.#updaterOf({
         readings: INSTANCE_READINGS,
         // Prometheus uses the label `instance` for the scraped target and renames ours, so

@@ -51,7 +51,7 @@ export function failuresCommand(): Command {
       new Argument("[action]", "what to do").choices(["list", "repeat", "dismiss"]).default("list"),
     )
     .argument("[id]", "one failure, such as failure-17")
-    .option("--name <name>", "the failures of this command, job or channel")
+    .option("--name <name>", "the failures of this command or job")
     .option("--source <id>", "the failures of the job or scheduled command with this id")
     .option("--all", "repeat or dismiss all failures that the key may see")
     .option("--after <id>", "only the failures after this one");

@@ -32,6 +32,7 @@ import { UserRunner } from "../state/users/user-runner.ts";
 import { UserTable } from "../state/users/user-table.ts";
 import { Executor, type ExecutorOptions } from "./executor.ts";
 import { FailureRunner } from "./failure-runner.ts";
+import { awaitedAnswersIn } from "./invocation/message-operations.ts";
 import { KeyedRunner } from "./keyed-runner.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
@@ -177,6 +178,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
   const sources = readSourcesOf(options, { events, unfinished, users, traits }, () => quota);
   const attachments = attachmentTableOf(options, epoch, time);
   const messages = messageTableOf(options, events);
+  time.commands.awaited = () => awaitedAnswersIn(messages);
   const schedule = time.commands;
   const quota: StateQuota = new StateQuota({
     faults,

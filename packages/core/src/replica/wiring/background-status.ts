@@ -2,6 +2,7 @@ import { type JobObstacle, type JobProgress, progressIn } from "../../service/in
 import type { ExecutionState } from "../execution/execution-state.ts";
 import type { RecurringStatus } from "../execution/time/recurring-commands.ts";
 import type { FailureCount } from "../state/failures/failure-index.ts";
+import type { Backlog } from "../state/messages/message-table.ts";
 
 /** A service without `defineService` can let its clients choose names. */
 const NAMES_MAX = 50;
@@ -10,8 +11,10 @@ const NAMES_MAX = 50;
 export interface BackgroundStatus {
   /** How many failures nobody has repeated or dismissed. */
   readonly failureCount: number;
-  /** The commands, jobs and channels with the most of them. */
+  /** The commands and jobs with the most of them. */
   readonly failures: readonly FailureCount[];
+  /** The outgoing messages that wait. */
+  readonly backlogs: readonly Backlog[];
   /** The scheduled and recurring commands that were tried, and wait for room or for an index. */
   readonly held: { readonly count: number; readonly names: readonly string[] };
   readonly recurring: readonly RecurringStatus[];
@@ -26,6 +29,7 @@ interface JobStatus extends JobProgress {
 export function backgroundStatusOf(state: ExecutionState): BackgroundStatus {
   const { failures, held, recurring } = state.time.commands;
   return {
+    backlogs: state.messages?.backlogs ?? [],
     failureCount: failures.size,
     failures: failures.counts.slice(0, NAMES_MAX),
     held: { count: held.size, names: [...new Set(held.values())].slice(0, NAMES_MAX) },

@@ -2,9 +2,9 @@ import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeJson, type Json } from "../values/canonical-json.ts";
 
 /** A failure stores the position of its kind in this list. */
-export const FAILURE_KINDS = ["scheduled", "recurring", "job", "answer"] as const;
+export const FAILURE_KINDS = ["scheduled", "recurring", "job"] as const;
 
-/** What has failed: a scheduled or recurring command, a part of a job, or the command that takes a message's answer. */
+/** What has failed: a scheduled or recurring command, or a part of a job. A channel's answer command is a scheduled one. */
 export type FailureKind = (typeof FAILURE_KINDS)[number];
 
 /** These limits decide results, so a change needs a feature level. */
@@ -31,7 +31,7 @@ export type Failure = {
   /** For `repeatFailure` and `dismissFailure`. */
   readonly id: string;
   readonly kind: FailureKind;
-  /** The name of the command, the job or the channel. */
+  /** The name of the command or the job. */
   readonly name: string;
   /** The id that `schedule` or `startJob` has returned; null for other work. */
   readonly source: string | null;

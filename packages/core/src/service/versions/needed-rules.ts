@@ -11,6 +11,7 @@ interface Feature {
 }
 
 const FEATURES: readonly Feature[] = [
+  { rule: "outgoingMessages", name: "channels", isUsed: ({ hasChannels }) => hasChannels === true },
   { rule: "searches", name: "an index with several keys", isUsed: hasSeveralKeys },
   { rule: "keptFailures", name: "recurring commands", isUsed: ({ recurring }) => recurring !== undefined },
   { rule: "jobs", name: "jobs", isUsed: ({ jobs }) => jobs !== undefined },

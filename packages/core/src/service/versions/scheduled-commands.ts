@@ -26,6 +26,7 @@ export function flawOfScheduled(
   const kinds = [
     [pending.commands(), "scheduled commands that have not run", "wait until they have run"],
     [pending.failed?.() ?? [], "commands that have failed", "dismiss them with destiny failures"],
+    [pending.awaited?.() ?? [], "the answers to messages that wait", "wait until those are delivered"],
   ] as const;
   for (const [commands, subject, remedy] of kinds) {
     const names = refusedAmong(commands, running, contract).join(", ");

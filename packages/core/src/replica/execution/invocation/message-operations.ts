@@ -92,8 +92,14 @@ function scheduleAnswer(message: WaitingMessage, answer: Uint8Array, asking: Ask
   return null;
 }
 
+/** Implements `PendingCommands.awaited`. */
+export function* awaitedAnswersIn(table: MessageTable | undefined): Generator<Uint8Array> {
+  for (const message of table?.all() ?? [])
+    if (message.answerCommand !== undefined) yield answerCallOf(message, message.to, "null");
+}
+
 /** The call of a message's answer command. `answer` must be one JSON value, or it could add members. */
-export function answerCallOf(message: WaitingMessage, to: string, answer: string): Uint8Array {
+function answerCallOf(message: WaitingMessage, to: string, answer: string): Uint8Array {
   const { answerCommand, id, body, version } = message;
   const members = `"answer":${answer},"id":"${textOfMessageId(id)}","message":${decodeUtf8(body)},"to":${JSON.stringify(to)}`;
   return withVersion(encodeUtf8(`[${JSON.stringify(answerCommand)},{${members}}]`), version);

@@ -56,6 +56,8 @@ export class CommandScheduler implements ScheduleSink {
   runningAt: number | null = null;
   /** The names of the commands that were tried and must wait, by number. It is not replicated, and decides nothing. */
   readonly held: Map<number, string> = new Map();
+  /** As in `PendingCommands`. The owner of the outgoing messages sets it. */
+  awaited: () => Iterable<Uint8Array> = () => [];
   readonly failures: FailureTable;
   readonly recurring: RecurringCommands;
   /** Undefined for a service whose commands have no versions. */
@@ -98,7 +100,8 @@ export class CommandScheduler implements ScheduleSink {
     const isNoRun = (number: number): boolean => this.recurring.nameOf(number) === undefined;
     return {
       commands: () => this.pending?.commands(isNoRun) ?? [],
-      failed: () => this.failures.commands(["scheduled", "answer"]),
+      failed: () => this.failures.commands(["scheduled"]),
+      awaited: () => this.awaited(),
       rewrite: (change) => this.pending?.rewrite(change, isNoRun),
     };
   }

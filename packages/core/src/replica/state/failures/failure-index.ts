@@ -28,7 +28,7 @@ export interface Held {
   readonly bytes: Holdings;
 }
 
-/** How many failures one command, job or channel has. */
+/** How many failures one command or job has. */
 export interface FailureCount extends Pick<KeptFailure, "kind" | "name"> {
   readonly count: number;
 }

@@ -83,7 +83,7 @@ export class FailureTable {
     return this.#index.items.size;
   }
 
-  /** The failures of each command, job and channel, the most first. */
+  /** The failures of each command and job, the most first. */
   get counts(): FailureCount[] {
     return this.#index.counts;
   }

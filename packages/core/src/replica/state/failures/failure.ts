@@ -17,7 +17,7 @@ import { Writer } from "../../../wire/writer.ts";
 /** Work that has run while no client waited. */
 export interface FailedWork {
   readonly kind: FailureKind;
-  /** The command, job or channel. Anybody may read it in a status. */
+  /** The command or job. Anybody may read it in a status. */
   readonly name: string;
   /** The id of the job to which the work belongs. */
   readonly source?: string | undefined;

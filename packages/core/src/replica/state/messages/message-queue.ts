@@ -1,4 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { present } from "../../../kernel/invariant.ts";
+import { SortedList } from "../../../state-tree/sorted-list.ts";
 
 /** What a replica keeps in memory of a waiting message. */
 export interface QueuedMessage {
@@ -13,46 +15,49 @@ export interface QueuedMessage {
 /** The waiting messages of one channel to one organisation, by rising number. */
 export class MessageQueue {
   bytes = 0;
-  readonly #items: QueuedMessage[] = [];
+  readonly #byNumber = new Map<number, QueuedMessage>();
+  readonly #numbers = new SortedList<number>([], (one, other) => one - other);
 
   get size(): number {
-    return this.#items.length;
+    return this.#byNumber.size;
   }
 
-  /** The oldest message, or with -1 the newest. The queue must not be empty. */
-  at(index: 0 | -1): QueuedMessage {
-    return this.#items.at(index) as QueuedMessage;
+  /** The queue must not be empty. */
+  end(which: "oldest" | "newest"): QueuedMessage {
+    const [number = 0] = this.#numbers.list({
+      from: 0,
+      to: undefined,
+      reverse: which === "newest",
+      limit: 1,
+    });
+    return this.#get(number);
   }
 
-  /** The number must be above all in the queue. */
   add(message: QueuedMessage): void {
-    this.#items.push(message);
+    this.#byNumber.set(message.number, message);
+    this.#numbers.set(message.number, true);
     this.bytes += message.bytes;
   }
 
-  find(number: number): QueuedMessage | undefined {
-    const found = this.#items[this.#indexAfter(number - 1)];
-    return found?.number === number ? found : undefined;
+  has(number: number): boolean {
+    return this.#byNumber.has(number);
   }
 
-  remove({ number, bytes }: QueuedMessage): void {
-    this.#items.splice(this.#indexAfter(number - 1), 1);
-    this.bytes -= bytes;
+  /** The queue must have the message. */
+  remove(number: number): QueuedMessage {
+    const message = this.#get(number);
+    this.#byNumber.delete(number);
+    this.#numbers.set(number, false);
+    this.bytes -= message.bytes;
+    return message;
   }
 
-  after(number: number, countMax: number): QueuedMessage[] {
-    const first = this.#indexAfter(number);
-    return this.#items.slice(first, first + countMax);
+  after(number: number, limit: number): QueuedMessage[] {
+    const numbers = this.#numbers.list({ from: number + 1, to: undefined, reverse: false, limit });
+    return numbers.map((each) => this.#get(each));
   }
 
-  #indexAfter(number: number): number {
-    let low = 0;
-    let high = this.#items.length;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#items[middle] as QueuedMessage).number > number) high = middle;
-      else low = middle + 1;
-    }
-    return low;
+  #get(number: number): QueuedMessage {
+    return present(this.#byNumber.get(number), "a waiting message");
   }
 }

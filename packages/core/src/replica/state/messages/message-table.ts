@@ -96,16 +96,14 @@ export class MessageTable implements DirectPart {
     this.#entries = entries;
     this.#recipients.clear();
     this.storedBytes = 0;
-    const found: (readonly [to: string, channel: string, QueuedMessage])[] = [];
     for (const { key, value } of entries.entries()) {
       const name = new Reader(key.subarray(1));
       const to = readText(name);
       const input = new Reader(value);
       if (key[0] === Kind.Recipient)
         Object.assign(this.#recipientOf(to), { lastNumber: input.u48(), confirmedMark: input.u48() });
-      else found.push([to, readText(name), queuedOf(input.digest(), readMessage(input))]);
+      else this.#enqueue(to, readText(name), queuedOf(input.digest(), readMessage(input)));
     }
-    for (const each of found.sort((a, b) => a[2].number - b[2].number)) this.#enqueue(...each);
   }
 
   /** By organisation, and then by channel. */
@@ -117,7 +115,7 @@ export class MessageTable implements DirectPart {
         channel,
         count: queue.size,
         bytes: queue.bytes,
-        oldestAt: queue.at(0).sentAt,
+        oldestAt: queue.end("oldest").sentAt,
         fill,
         isHeld: this.isHeld(organisation),
       }));
@@ -146,7 +144,7 @@ export class MessageTable implements DirectPart {
     const channels = queues.map(([channel, queue]) => ({
       channel,
       count: queue.size,
-      last: queue.at(-1).number,
+      last: queue.end("newest").number,
     }));
     return { organisation, isHeld: this.isHeld(organisation), channels };
   }
@@ -165,8 +163,8 @@ export class MessageTable implements DirectPart {
   }
 
   find(to: string, channel: string, number: number): WaitingMessage | undefined {
-    const queued = this.#recipients.get(to)?.queues.get(channel)?.find(number);
-    return queued && this.#read(to, channel, number);
+    const queue = this.#recipients.get(to)?.queues.get(channel);
+    return queue?.has(number) ? this.#read(to, channel, number) : undefined;
   }
 
   /** All messages, by organisation, channel and number. */
@@ -192,9 +190,8 @@ export class MessageTable implements DirectPart {
   remove(to: string, channel: string, number: number): void {
     const recipient = this.#recipientOf(to);
     const queue = present(recipient.queues.get(channel), "the queue of a waiting message");
-    const queued = present(queue.find(number), "a waiting message");
+    const queued = queue.remove(number);
     this.#open.delete(keyOf(to, channel, number));
-    queue.remove(queued);
     if (queue.size === 0) recipient.queues.delete(channel);
     this.#count(recipient, queued, -1);
   }
