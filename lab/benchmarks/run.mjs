@@ -19,6 +19,7 @@ const BENCHMARKS = {
   engine: ["the simulator's queue of events"],
   execution: ["one replica's state machine without a cluster, alone or compared with another build"],
   fairness: ["one client's calls beside the most costly requests of another"],
+  growth: ["the cost of a put in a store with ten times the keys", MANY_CLIENTS],
   jobs: ["interest on many positions by a job, compared with scheduled steps in another build"],
   links: ["protocols and etcd on limited links"],
   "links-model": ["the simulator, compared with the recorded runs on limited links"],
