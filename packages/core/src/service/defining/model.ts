@@ -89,16 +89,17 @@ export type ContextOf<Of extends Typed, Kind extends "command" | "query" = "comm
   Of["types"]
 >[Kind];
 
-interface CommonMembers<Events, Role> {
+// The next two are no interfaces, so that a project that emits declarations can export its model.
+type CommonMembers<Events, Role> = {
   readonly rules?: RulesName;
   readonly events?: Events;
   readonly roles?: readonly Role[];
-}
+};
 
-interface AccessMember<State, Role> {
+type AccessMember<State, Role> = {
   /** As in `defineService`. It gives the commands of all parts `context.erase`. */
   readonly attachments?: NoInfer<AttachmentAccess<State, DefinedQueryContext<Role>>>;
-}
+};
 
 type ModelOf<Stored, State, Events, Role, Access, Channels> = Model<
   Stored &
