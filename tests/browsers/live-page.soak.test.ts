@@ -23,9 +23,11 @@ const SURVIVES = /survives crashes and faults of 1 of its 3 replicas, but no int
 let browser: Browser;
 let command: Command;
 let cluster: Up;
+let folder: string;
 
 async function up(...more: readonly string[]): Promise<void> {
-  const flags = ["--replicas", "3", "--protocol", "destiny", "--no-relay-only", "--dir", newClusterFolder()];
+  folder = newClusterFolder();
+  const flags = ["--replicas", "3", "--protocol", "destiny", "--no-relay-only", "--dir", folder];
   command = new Command(["up", "--json", ...flags, ...more]);
   await until("the cluster is up", () => {
     if (command.child.exitCode !== null) throw new Error(command.stderr);
@@ -203,6 +205,19 @@ test("a service's data needs the page's key and origin, and a replica's gateway 
   expect(await status(origin, { ...key, Origin: "http://other.example" })).toBe(403);
   expect((await fetch(`${origin}/data`)).status).toBe(404);
   expect(await status(`${cluster.replicas[1]?.http}`, key)).toBe(404);
+});
+
+test("the page shows recurring commands and failures, and a failure's error only with the key", async () => {
+  await command.interrupt();
+  await up("--program", join(import.meta.dirname, "../support/services/reminders-service.ts"));
+  const { page, complaints } = await open(cluster.page);
+  const gateway = await open(`${cluster.replicas[1]?.http}`);
+  await page.getByRole("row", { name: /closeYear.*Asia\/Tokyo.*12-31 15:00 UTC/ }).waitFor(PATIENCE);
+  await destiny("call", "plan", '"<img src=x>"', "--dir", folder);
+  for (const each of [page, gateway.page]) await says(each, "1 failure waits to be repeated or dismissed");
+  await page.getByRole("tab", { name: "Failures" }).click();
+  await row(page, "failure-2").getByText("no address for <img src=x>").waitFor(PATIENCE);
+  expect([await gateway.page.getByText("no address").count(), complaints]).toEqual([0, []]);
 });
 
 test("the page and destiny data show entries, indexes, calls, scheduled commands and events, with text as text", () =>

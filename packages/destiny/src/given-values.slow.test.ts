@@ -62,6 +62,7 @@ const COMMAND_MEMBERS = [
   "user",
   "roles",
 ];
+const BACKGROUND_MEMBERS = ["failures", "repeatFailure", "dismissFailure", "startJob", "job"];
 
 /** What a function is given, and the ordinary value like which it must behave. */
 const DATA: [string, "plain" | "collections", Body, unknown][] = [
@@ -113,7 +114,7 @@ describe.each<Kind>(["command", "query"])("in a %s", (kind) => {
   });
 
   test.each(Object.keys(WAYS))("%s of the context has its members", async (way) => {
-    const names = kind === "query" ? QUERY_MEMBERS : COMMAND_MEMBERS;
+    const names = kind === "query" ? QUERY_MEMBERS : [...COMMAND_MEMBERS, ...BACKGROUND_MEMBERS];
     const look = WAYS[way] as (typeof WAYS)[string];
     const seen = CALLS.plain((_, context) => {
       const first = shown(look(context, way === "deep equality" ? { ...context } : null));

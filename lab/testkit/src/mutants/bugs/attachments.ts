@@ -54,8 +54,8 @@ export const ATTACHMENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "attachments-failure-commits": {
     title: "takes and erases although the command fails",
     file: `${INVOCATION}/running-invocation.ts`,
-    find: "if (hasReturned && refusal === null) this.#attachmentChanges",
-    replace: "this.#attachmentChanges",
+    find: "this.#isInCommand = false;",
+    replace: "this.#isInCommand = false; if (!hasReturned || refusal !== null) this.#attachmentChanges?.commit();",
     ...CAMPAIGN,
   },
   "attachments-rival-takes": {

@@ -46,12 +46,10 @@ class LazyMembers implements ProxyHandler<object> {
     this.#level = level;
   }
 
+  /** A query's context lists no functions, so that it can be cloned. */
   get #listed(): readonly Member[] {
-    if (!rulesOf(this.#level).keptFailures) return this.#usual;
-    return [
-      ...this.#usual,
-      ...(this.#usual.includes("emit") ? OF_BACKGROUND : (["failures", "job"] as const)),
-    ];
+    const listsAll = this.#usual.includes("emit") && rulesOf(this.#level).keptFailures;
+    return listsAll ? [...this.#usual, ...OF_BACKGROUND] : this.#usual;
   }
 
   get(target: object, key: PropertyKey, receiver: object): unknown {
