@@ -74,7 +74,19 @@ defineService({
   initial: ({ prices }, first: string) => expectTypeOf(prices.get(first)).toEqualTypeOf<Price>(),
   convertEach: { prices: (old: Euros) => ({ cents: 100 * old.euros }) },
   channels: { erp: { message: z.string(), answer: "booked" } },
+  recurring: { clear: { cron: "0 2 1 * *", timeZone: "Europe/Berlin" } },
+  jobs: {
+    raise: {
+      argument: z.int(),
+      over: "prices",
+      each(_state, [, price], cents) {
+        expectTypeOf([price.cents, cents]).toEqualTypeOf<number[]>();
+      },
+      done: ({ prices }) => void expectTypeOf(prices.get("a")).toEqualTypeOf<Price>(),
+    },
+  },
   commands: {
+    clear: internal((_state, _time, context) => context.startJob("raise", 1)),
     booked: internal(({ prices }) => prices.size),
     send: command(z.string(), ({ prices }, key, context) => {
       expectTypeOf(prices.get(key)).toEqualTypeOf<Price>();
