@@ -220,8 +220,11 @@ function disturb(bed: JobStage, random: Random): string[] {
     const [job, run, writes] = [JOBS[random.below(3)] as JobName, ids.length, drawWrites(random)];
     if (turn === 0 || choice < 2) attempt(() => ids.push(bed.call<string>("start", { job, run, writes })));
     else if (choice < 10) attempt(() => bed.call("write", { writes, fails: random.chance(0.2) }));
-    else if (choice < 16) bed.round(300);
-    else if (choice === 16) bed.restart();
+    else if (choice < 16) {
+      // A round without calls would finish most jobs.
+      bed.stage.state.turns.isIdle = false;
+      bed.round(300);
+    } else if (choice === 16) bed.restart();
     else if (choice === 17) bed.enterEpoch(random.chance(0.5) ? bed.clock : undefined);
     else {
       const variant = {

@@ -98,16 +98,16 @@ test("entries that exceed a command's limit only together do not fail, and few c
 });
 
 test.each([
-  [0, 100, 300],
-  [500, 8, 10],
+  [0, 200, 500],
+  [500, 17, 20],
   [9_000, 1, 1],
 ])("entries of %i further units get commands of %i to %i", (units, least, most) => {
   const { bed, start, weigh } = open(600);
   const sizes = weigh(units);
   start();
-  for (let round = 0; round < 12; round += 1) bed.round();
-  expect(sizes.at(-1)).toBeGreaterThanOrEqual(least);
-  expect(sizes.at(-1)).toBeLessThanOrEqual(most);
+  for (let round = 0; round < 3; round += 1) bed.round();
+  expect(sizes[5]).toBeGreaterThanOrEqual(least);
+  expect(sizes[5]).toBeLessThanOrEqual(most);
 });
 
 test.each([
@@ -133,11 +133,26 @@ test.each([
   expect(bed.stage.state.executor.rounds.leavesHalf).toBe(true);
 });
 
-test("a short job does not wait for a long one", () => {
+test("jobs do more in a round only while nobody calls", () => {
+  const { bed, start, status, weigh } = open(600);
+  weigh(1_000);
+  start();
+  const visitsInRound = (): number => {
+    const before = status()[0]?.visited ?? 0;
+    bed.round();
+    return (status()[0]?.visited ?? 0) - before;
+  };
+  visitsInRound();
+  expect(visitsInRound()).toBeGreaterThan(90);
+  bed.call("work", undefined, "bert");
+  expect(visitsInRound()).toBeLessThan(30);
+});
+
+test("jobs take turns", () => {
   const { bed, start, weigh } = open(300);
   weigh(1_000);
   const ids = [start(), start()];
-  for (let round = 0; round < 6; round += 1) bed.round();
+  for (let round = 0; round < 2; round += 1) bed.round();
   for (const id of ids) expect(bed.progress(id).visited).toBeGreaterThan(30);
 });
 

@@ -1,5 +1,5 @@
 import { collection } from "@destiny/core/service/collections/collection";
-import { defineService } from "@destiny/core/service/defining/define-service";
+import { type DefinedService, defineService } from "@destiny/core/service/defining/define-service";
 import type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 
 /** `flaw` says how a visit of the row fails until the ledger is mended. */
@@ -19,6 +19,8 @@ export interface Task {
   readonly failsAtEnd?: boolean;
 }
 
+type Calls = Record<string, (state: never, argument?: unknown) => unknown>;
+
 /** A schema that takes each value for which `fits` holds. */
 function schemaOf<Value>(fits: (value: Value) => boolean = () => true): StandardSchema<Value> {
   const validate = (value: unknown) =>
@@ -35,7 +37,7 @@ const LEDGER_COLLECTIONS = {
 };
 
 /** A version of a service with one job, which counts its visits in each row. `more` has further members of the definition. */
-export function ledgerWith(more: object = {}) {
+export function ledgerWith(more: object = {}): DefinedService<Calls, Calls> {
   return defineService({
     name: "ledger",
     collections: LEDGER_COLLECTIONS,
@@ -88,5 +90,5 @@ export function ledgerWith(more: object = {}) {
       notes: ({ notes }) => Object.fromEntries(notes.entries()),
     },
     ...more,
-  });
+  }) as never;
 }

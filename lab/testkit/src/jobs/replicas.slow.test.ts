@@ -19,7 +19,7 @@ function slowLedger(): Service {
   const apply = service.apply.bind(service);
   service.apply = (command, invocation) => {
     const [name, call] = JSON.parse(Buffer.from(command).toString());
-    if (invocation?.work && name === "job:count") invocation.work.units += 2_000 * (call.count ?? 0);
+    if (invocation?.work && name === "job:count") invocation.work.units += 12_000 * (call.count ?? 0);
     return apply(command, invocation);
   };
   return service;

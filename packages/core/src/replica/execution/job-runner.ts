@@ -75,11 +75,11 @@ export class JobRunner {
   }
 
   /** Gives the jobs commands in turn, until they have done the work of one round. Later rounds make up for an excess. */
-  runRound(): void {
+  runRound(isIdle = false): void {
     const { jobs } = this.#options;
     if (!this.hasWork) return;
     const debt = jobs.debt();
-    let left = JOB_WORK.perRound - debt;
+    let left = (isIdle ? JOB_WORK.perIdleRound : JOB_WORK.perRound) - debt;
     for (let job = this.#next(); job !== undefined && left > 0; job = this.#next()) {
       const units = job.status === "running" ? this.#advance(job) : jobs.clear(job.number);
       left -= Math.max(Math.ceil(units), JOB_WORK.commandMin);

@@ -12,7 +12,7 @@ interface Parts extends ScheduledParts {
 
 /** The tasks that run a service's jobs. Their work is no debt of the starter, whose calls therefore keep their turns. */
 export function jobTasks(parts: Parts): RoundTask<{ readonly delivery: Delivery }>[] {
-  const { service, epoch, time, hash, operations } = parts;
+  const { service, epoch, time, turns, hash, operations } = parts;
   const jobs = service.state.background?.jobs;
   if (jobs === undefined) return [];
   let running: Delivery | undefined;
@@ -36,7 +36,9 @@ export function jobTasks(parts: Parts): RoundTask<{ readonly delivery: Delivery 
     step({ delivery }) {
       running = delivery;
       // As a call does, a job's command sees the effects of all commands that were due at its time.
-      if (hasJobs() && time.now > 0 && !time.commands.hasDue) runner.runRound();
+      if (!hasWork() || time.now === 0 || time.commands.hasDue) return;
+      runner.runRound(turns.isIdle && time.deferred.size === 0);
+      turns.isIdle = true;
     },
   };
   const waits: RoundTask<unknown> = {

@@ -42,8 +42,10 @@ export const WORK_LIMITS = {
 export const JOB_WORK = {
   /** All jobs together in one round. Calls that keep the replicas busy do at least this much between two rounds. */
   perRound: WORK_LIMITS.earlyRoundDebt as number,
+  /** The same while no request has run since their last round. A round costs as much as hundreds of entries. */
+  perIdleRound: WORK_LIMITS.totalMax as number,
   /** A job's command gets as many entries as take about this much, within the next two numbers. */
-  perCommand: 5_000,
+  perCommand: 10_000,
   firstSize: 16,
   sizeMax: 1_000,
   /** The least work of a command. */

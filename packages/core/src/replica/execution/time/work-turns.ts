@@ -10,6 +10,8 @@ import { WORK_LIMITS } from "./work-limits.ts";
 
 /** This bit of the stored total debt says that the latest caller follows. */
 const HAS_LATEST = 2 ** 31;
+/** This bit has `isIdle`. */
+const IS_IDLE = 2 ** 30;
 
 /**
  * The replicated state that bounds work (docs/adr/work-limits.md): the recent work of each identity, called
@@ -23,6 +25,8 @@ export class WorkTurns implements DirectPart {
   readonly part: Part = Part.Work;
   /** The identities that wait for a turn, the next one first. */
   readonly waiting: Set<Digest> = new Set();
+  /** Set by a round that runs jobs, and cleared by each request. */
+  isIdle = false;
   /** Its bytes lie inside this part's record. */
   readonly #unfinished: UnfinishedCommand;
   readonly #debts = new Map<Digest, number>();
@@ -55,6 +59,7 @@ export class WorkTurns implements DirectPart {
 
   /** Called before a request of the identity begins or continues. */
   onRequest(caller: Digest): void {
+    this.isIdle = false;
     const identity = accountOf(caller);
     if (this.#latest?.identity !== identity) this.#latest = { identity, rounds: 0 };
   }
@@ -164,6 +169,7 @@ export class WorkTurns implements DirectPart {
 
   open(entries: Entries): void {
     this.#entries = entries;
+    this.isIdle = false;
     this.#totalDebt = 0;
     this.#latest = null;
     this.#debts.clear();
@@ -173,7 +179,8 @@ export class WorkTurns implements DirectPart {
     if (record === null) return this.#unfinished.read(null);
     const input = new Reader(record);
     const word = input.u32();
-    this.#totalDebt = word % HAS_LATEST;
+    this.#totalDebt = word % IS_IDLE;
+    this.isIdle = word % HAS_LATEST >= IS_IDLE;
     if (word >= HAS_LATEST) this.#latest = { identity: input.digest(), rounds: input.u8() };
     for (let left = input.u32(); left > 0; left -= 1) this.#debts.set(input.digest(), input.u32());
     this.#unfinished.read(input);
@@ -185,15 +192,12 @@ export class WorkTurns implements DirectPart {
     if (this.#entries === null) return;
     const out = new Writer(64);
     const latest = this.#latest;
-    if (
-      latest !== null ||
-      this.#totalDebt + this.#debts.size + this.waiting.size > 0 ||
-      this.#unfinished.isPending
-    ) {
-      if (latest === null) out.u32(this.#totalDebt);
+    const word = this.#totalDebt + (this.isIdle ? IS_IDLE : 0);
+    if (latest !== null || word + this.#debts.size + this.waiting.size > 0 || this.#unfinished.isPending) {
+      if (latest === null) out.u32(word);
       else
         out
-          .u32(this.#totalDebt + HAS_LATEST)
+          .u32(word + HAS_LATEST)
           .digest(latest.identity)
           .u8(latest.rounds);
       out.u32(this.#debts.size);
