@@ -20,7 +20,7 @@ export interface JobProgress {
   readonly name: string;
   /** A job is `stopped` by a failure that belongs to no entry. It goes on when that failure is repeated. */
   readonly status: "running" | "stopped" | "done" | "cancelled";
-  /** The entries in the range at the start. An entry with several keys in the range counts for each. */
+  /** The entries in the range at the start. For an index with several keys for one entry, an upper bound. */
   readonly total: number;
   /** The entries for which `each` has returned. */
   readonly visited: number;

@@ -84,7 +84,7 @@ export class JobTable implements StoredJobs {
       passed += 1;
       if (passed === count || this.find(number) === undefined) break;
     }
-    // A value that was changed in place is checked only now, and may belong to any of the entries.
+    // What fails from here on, such as a quota, may be due to any of the entries.
     this.failedAt = null;
     this.records.save(number, job);
   }
@@ -117,10 +117,9 @@ export class JobTable implements StoredJobs {
 
   /** Returns false for an entry that has left the span. */
   #visit({ access }: Rows, span: Span, entry: OpenEntry, each: Visit): boolean {
-    // The visit of another entry may have changed this one in place.
-    this.#changes.checkWritable().saveOne(entry);
     if (this.#walks.placeOf(span, entry) === undefined) return false;
     each(access.keyAt(entry), access.valueAt(entry));
+    this.#changes.endFunction();
     return true;
   }
 

@@ -48,10 +48,11 @@ export class Walks {
     this.#marks = changes.keysWith(PREFIXES.ofMarks);
   }
 
-  /** A new walk, and the number of its rows. It ends with the present last row, so later keys need no marks. */
+  /** A new walk, and the most entries that it visits. It ends with the present last row, so later keys need no marks. */
   begin({ table }: Rows, { indexId, from, to }: Span): { walk: Walk; total: number } {
     const rows = indexId === null ? table.keys : table.rows(indexId);
-    const { count: total } = rows.total(from, to ?? undefined, false);
+    // An index may have several rows for one entry.
+    const total = Math.min(rows.total(from, to ?? undefined, false).count, table.keys.size);
     const [last] = total === 0 ? [] : rows.between(from, to ?? undefined, true);
     const next = last === undefined ? null : from;
     return { walk: { collection: table.name, indexId, from, to: `${last ?? ""}\0`, next }, total };

@@ -73,6 +73,14 @@ export class HeldValues {
     lookups.prepare(lookedUp);
   }
 
+  /** Ends the use of all values, which must be saved. Later reads decode new objects. */
+  release(): void {
+    this.end(true);
+    for (const { name } of this.#values.splice(0)) name.held = null;
+    this.#lookups = undefined;
+    this.#bytesRead = 0;
+  }
+
   /** To be called when the command has returned or thrown. */
   end(isSaved: boolean): void {
     if (!this.#isStrict) return;

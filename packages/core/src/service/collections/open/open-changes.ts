@@ -76,8 +76,7 @@ export class OpenChanges implements Changes, RunningCall {
     let isSaved = false;
     try {
       const result = run();
-      values.save();
-      if (this.#checks !== undefined) for (const check of this.#checks) check();
+      this.#saveAndCheck(values);
       this.#commit();
       isSaved = true;
       return result;
@@ -85,6 +84,22 @@ export class OpenChanges implements Changes, RunningCall {
       this.#end();
       values.end(isSaved);
     }
+  }
+
+  /**
+   * For a command that runs several of a service's functions, after each. That function's changes are then checked as
+   * at the end of a command, and the next function shares no object with it.
+   */
+  endFunction(): void {
+    const values = this.checkWritable();
+    this.#saveAndCheck(values);
+    values.release();
+  }
+
+  #saveAndCheck(values: HeldValues): void {
+    values.save();
+    if (this.#checks !== undefined) for (const check of this.#checks) check();
+    this.#checks = undefined;
   }
 
   /** Between calls, a view of the state reads by names, because it may iterate while the cache reuses memory. */
