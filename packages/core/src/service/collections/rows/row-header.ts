@@ -4,17 +4,19 @@
 //   0x10 + flags   then, each if its flag is set: the generation, the index keys, the failure, the number of the layout
 //   @[…] and \n    the header of feature level 9, before JSON
 
-import { keyOfText, textOfKey } from "../../../state-tree/text-keys.ts";
+import { textOfKey, writeKeyText } from "../../../state-tree/text-keys.ts";
 import { amountsEndIn } from "../../../state-tree/totals.ts";
 import { type ByteRange, copyRange, NO_BYTES, rangeOf, sizeOf } from "../../../wire/byte-ranges.ts";
 import { decodeRange, viewOfRange } from "../../../wire/range-views.ts";
 import { DecodeError } from "../../../wire/reader.ts";
+import { Scratch } from "../../../wire/scratch.ts";
 import { encodeJson, parseStored } from "../../values/canonical-json.ts";
 import type { Failure, StoredEntry } from "../stored-entry.ts";
 import { readVarint, VARINT_BYTES_MAX, varintBytes, writeVarint } from "./varint.ts";
 
 const Flag = { Header: 0x10, Generation: 1, Keys: 2, Failure: 4, Layout: 8 } as const;
 const TEXT_HEADER = { start: 0x40, end: 0x0a } as const;
+const KEY = new Scratch(1_024);
 
 /** In place of the number of a layout. */
 export const JSON_BODY = -1;
@@ -141,12 +143,18 @@ export function indexKeysIn(header: ByteRange): StoredEntry["indexKeys"] {
   return keys;
 }
 
-/** The reverse of {@link indexKeysIn}. */
+/**
+ * The reverse of {@link indexKeysIn}. The quota reads a row while that row's key is in the memory of `keyOfText`, so
+ * this function has memory of its own.
+ */
 export function keysOf(indexKeys: StoredEntry["indexKeys"]): ByteRange {
   const room = [...indexKeys.values()].reduce((sum, key) => sum + INDEX_KEY_OVERHEAD + 3 * key.length, 0);
   const bytes = new Uint8Array(room);
   let end = 0;
-  for (const [id, key] of indexKeys) end = writeIndexKey(id, rangeOf(keyOfText(key)), bytes, end);
+  for (const [id, text] of indexKeys) {
+    const key = KEY.view(3 * text.length);
+    end = writeIndexKey(id, { bytes: key, start: 0, end: writeKeyText(text, key, 0) }, bytes, end);
+  }
   return { bytes, start: 0, end };
 }
 
