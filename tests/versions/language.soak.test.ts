@@ -47,7 +47,11 @@ test("a version of level 9 keeps its language through a raise, and its successor
   expect(await due()).toContain("undefined");
 
   const top = 'const START = Temporal.ZonedDateTime.from("2027-03-27T02:30[Europe/Berlin]");';
-  await install(2, top, "START.add({ days: 1 }).toString() + Temporal.Now.timeZoneId() + Temporal.Now.instant().toString()");
+  await install(
+    2,
+    top,
+    "START.add({ days: 1 }).toString() + Temporal.Now.timeZoneId() + Temporal.Now.instant().toString()",
+  );
   await restart(0, 1, 2);
   expect(await due()).toContain("undefined");
 

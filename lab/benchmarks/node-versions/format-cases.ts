@@ -7,7 +7,7 @@ const expressionOf = (name: string): string =>
   name.replace("node:", "node.").replace("/", "_").replace("global.", "");
 
 const MATH = `acos acosh asin asinh atan atan2 atanh cbrt cos cosh exp expm1 fround hypot log log10 log1p log2 pow
-  round sin sinh sqrt tan tanh`;
+  f16round round sin sinh sqrt tan tanh`;
 const SPKI = 'format: "der", type: "spki"';
 const CIPHER = "$cipher, Buffer.alloc($flag ? 16 : 32), Buffer.alloc($length)";
 
@@ -171,6 +171,13 @@ export const FORMAT_CASES: Record<string, string> = {
     ((c, f) => [...c].map((it) => RegExp("(.)\\1", f).test(it + it.toUpperCase())).join())($run, $flag ? "i" : "iu")
     ((c, f) => (c.toLowerCase() + c.toUpperCase()).replace(RegExp("[" + c[200] + "-" + c[900] + "]", f), ""))($run, $flag ? "gi" : "giu")
     RegExp("(?<a" + $latin1 + ">.)").exec("a").groups ¦ RegExp("a", $latin1 + $patternFlags)`,
+  ...each(members("Uint8Array", "fromBase64 fromHex"), (name) => `${name}($coded)`),
+  "Uint8Array.prototype.toBase64":
+    'Uint8Array.from($bytes).toBase64({ alphabet: "base64url", omitPadding: $flag })',
+  "global.URLPattern": "attempt(() => new URLPattern($any))",
+  "RegExp.escape": "RegExp.escape($run)",
+  "JSON.rawJSON": "JSON.stringify([JSON.rawJSON($json)])",
+  "global.Iterator": "new (class extends Iterator { next() { return { done: true }; } })()",
   "node:util.inherits": "node.util.inherits(function derived() {}, $any)",
   operators: `$any + $any ¦ $any ** $any ¦ $double ** $double ¦ $double % $double ¦ $any < $any ¦ $any in $any ¦ $any instanceof $any
     $any[$any] ¦ ($any[$any] = 1) ¦ delete $any[$any] ¦ $any() ¦ new $any() ¦ $any.a.b() ¦ [...$any] ¦ Math.max(...$any) ¦ { ...$any }

@@ -63,6 +63,7 @@ function contentOf(value) {
   if (node.util.types.isNativeError(value)) return [value.name, value.message, value.stack, value.errors];
   if (value instanceof URL) return URL_PARTS.map((name) => value[name]).join(" ");
   if (value instanceof Date) return value.getTime();
+  if (String(value[Symbol.toStringTag]).startsWith("Temporal.")) return value.toJSON();
   if (value instanceof RegExp) return [String(value), value.lastIndex];
   if (value instanceof ArrayBuffer) return Buffer.from(value).toString("hex");
   if (value instanceof DataView) return [value.byteOffset, value.byteLength, value.buffer];

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { TEMPORAL_RECEIVERS } from "../temporal-receivers.ts";
 import { FORMAT_CASES } from "./format-cases.ts";
 import { itemsOf, listed, type Pool, poolsOf } from "./operands.ts";
+import { TEMPORAL_CASES } from "./temporal-cases.ts";
 
 /** An expression, and the number of its cases. In the expression, `name` is the last part of the subject. */
 export interface Probe {
@@ -15,6 +16,8 @@ export interface Probe {
 }
 
 const TYPED = "Uint8Array.of(3, 1, 2) ¦ Float64Array.of(NaN, -0, 0, 1.5) ¦ BigInt64Array.of(2n, -1n)";
+const ITERATORS =
+  "[1, 2].values() ¦ Iterator.from({ next: () => ({ done: true }) }) ¦ [1, 2].values().map((x) => x)";
 /** Instances of the classes for which `new` without arguments gives no useful one. */
 const RECEIVERS: Record<string, string> = {
   ...TEMPORAL_RECEIVERS,
@@ -28,9 +31,8 @@ const RECEIVERS: Record<string, string> = {
   DataView: "new DataView(new ArrayBuffer(9))",
   Date: "new Date(1e12) ¦ new Date(NaN) ¦ new Date(-8.64e15)",
   Function: "function f(a) { return [this, a]; } ¦ Math.max",
-  Iterator:
-    "[1, 2].values() ¦ Iterator.from({ next: () => ({ done: true }) }) ¦ [1, 2].values().map((x) => x)",
-  "Iterator.from": "Iterator.from([1, 2])",
+  Iterator: ITERATORS,
+  "Iterator.from": ITERATORS,
   Map: 'new Map([[1, 2], ["a", 3]])',
   Number: "0.5 ¦ -1234.5678 ¦ 1e21 ¦ NaN",
   Object: "{ a: 1 } ¦ Object.freeze({ a: 1 })",
@@ -97,7 +99,10 @@ export function probesOf(
         ),
       );
   });
-  const formats = Object.entries(FORMAT_CASES).flatMap(([subject, cases]) =>
+  const ofTemporal = Object.entries(TEMPORAL_CASES).filter(([name]) =>
+    general.some(({ subject }) => subject === name),
+  );
+  const formats = [...Object.entries(FORMAT_CASES), ...ofTemporal].flatMap(([subject, cases]) =>
     itemsOf(cases).map((each) => probeOf(subject, each, isShort ? 256 : 10_000, 2 ** 21)),
   );
   return { probes: [...general, ...formats], pools };
