@@ -8,9 +8,14 @@ import { PRODUCT_PROTOCOLS } from "./test-scope.ts";
 /** No other test plays these seeds. */
 const SEEDS = [1001, 1002, 1003];
 
-/** All campaigns of the product's protocols, and the first campaign of each other protocol. */
+/**
+ * The campaigns of the product's protocols, and the first campaign of each other protocol. That of background work
+ * is costly, and has a test of its own.
+ */
 const RUNS = ALL_PROTOCOLS.flatMap((protocol) => {
-  const subjects = subjectsOf(protocol).slice(0, PRODUCT_PROTOCOLS.includes(protocol) ? undefined : 1);
+  const subjects = subjectsOf(protocol)
+    .filter(({ background }) => background !== true)
+    .slice(0, PRODUCT_PROTOCOLS.includes(protocol) ? undefined : 1);
   return subjects.flatMap((subject) => SEEDS.map((seed) => runOf(subject, seed)));
 });
 

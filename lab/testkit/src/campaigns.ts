@@ -15,7 +15,11 @@ const OF_EVERY_PROTOCOL: readonly Variant[] = [
   { links: true },
   { callers: true, users: true },
 ];
-const OF_THE_PRODUCT: readonly Variant[] = [{ connections: true, changes: true }, { callers: true }];
+const OF_THE_PRODUCT: readonly Variant[] = [
+  { connections: true, changes: true },
+  { callers: true },
+  { callers: true, background: true },
+];
 
 function variantsOf(protocol: Protocol): Variant[] {
   const variants = [...OF_EVERY_PROTOCOL];

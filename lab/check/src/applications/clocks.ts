@@ -6,8 +6,9 @@ import { encodeOperation, OperationKind } from "@destiny/core/service/interface/
 import { Request } from "@destiny/core/wire/clients/request";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
 import { batchReadingFields, batchReadingOf, isBatchReading } from "@destiny/core/wire/peers/batch-reading";
-import { encodeReading } from "@destiny/core/wire/peers/clock-reading";
+import { encodeReading, readingOf } from "@destiny/core/wire/peers/clock-reading";
 import { Forward } from "@destiny/core/wire/peers/forward";
+import type { Value } from "@destiny/core/wire/value";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { valueHash } from "@destiny/simulator/trust/value-hash";
 import type { Harness } from "../harness/harness.ts";
@@ -41,6 +42,13 @@ const LIES: Readonly<Record<ClockLie, (now: number, random: Random) => number>> 
 
 /** The newest round and the newest agreed time. */
 type TimeSoFar = Pick<ModelTime, "round" | "now">;
+
+/** The newest round in which a batch has the reading of a correct replica; 0 if it has none. */
+export function newestRoundIn(batch: Value, { allHostKeys, faulty }: Harness): number {
+  const hosts = allHostKeys.filter((_, self) => !faulty.has(self));
+  const requests = requestsOf(batch, digestOf).filter(({ client, valid }) => valid && hosts.includes(client));
+  return Math.max(0, ...requests.map((request) => readingOf(request)?.round ?? 0));
+}
 
 /** Sets the clocks of correct replicas wrong, and lets those of faulty replicas lie. */
 export function applyClocks(harness: Harness, time: TimeSoFar, tally: Tally): void {
@@ -151,7 +159,7 @@ function forgeReadings(
   const forge = (timestamp: number): void => {
     const reading = {
       round: round() + random.below(4) - 1,
-      clock: erratic(world.wallTime, random),
+      clock: erratic(world.wallTime + harness.clocks.leapMillis(), random),
       elapsed: random.chance(0.5) ? erratic(world.wallTime, random) : undefined,
     };
     const request = Request.create(
@@ -188,7 +196,7 @@ function misuseReadings(harness: Harness, { replica, seed }: LyingClockDecision,
   const host = present(harness.allHostKeys[replica], "a host key");
   const shifted = (genuine: Request, millis: number): Request => {
     const reading = batchReadingOf(genuine);
-    const clock = harness.world.wallTime + millis;
+    const clock = harness.world.wallTime + harness.clocks.leapMillis() + millis;
     const fields = batchReadingFields(host, { ...reading, clock, elapsed: clock });
     return Object.assign(Request.create(fields, digestOf, hostSigner(harness, replica)), { valid: true });
   };

@@ -16,6 +16,7 @@ import { boundOf } from "../run/recovery.ts";
 import { countEpoch, findingIn, type RunOptions, type RunResult } from "../run/run.ts";
 import { Tally } from "../run/tally.ts";
 import { AccountsWorkload } from "./accounts-workload.ts";
+import { BackgroundWorkload } from "./background/background-workload.ts";
 import { DirectedWorkload } from "./directed/directed-workload.ts";
 import { countAudiences } from "./live/subscriber.ts";
 import { lieToReaders } from "./read-lies.ts";
@@ -61,6 +62,7 @@ export async function runWithCallers(
 
 function workloadOf(plan: RunOptions["plan"]): Workload {
   if (plan.users === true) return new UsersWorkload();
+  if (plan.background === true) return new BackgroundWorkload();
   if (plan.isDirected === true) return new DirectedWorkload();
   if (plan.tables !== undefined) return new TablesWorkload(plan);
   return present(WORKLOADS[plan.seed % WORKLOADS.length], "a workload")();

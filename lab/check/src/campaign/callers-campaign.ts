@@ -2,7 +2,7 @@ import { runWithCallers } from "../callers/run-with-callers.ts";
 import { majorities } from "../oracles/arithmetic.ts";
 import { describeDecision } from "../plan/describe.ts";
 import { withCallers } from "../plan/draw-callers.ts";
-import { withUsers } from "../plan/draw-users.ts";
+import { withBackground, withUsers } from "../plan/draw-timed-callers.ts";
 import type { Plan } from "../plan/plan.ts";
 import type { Replayed } from "./replay.ts";
 import { compared, isPlayedTwice, planOf, type SeedResult, type Subject } from "./subject.ts";
@@ -38,6 +38,10 @@ export async function replayCallers(subject: Subject, seed: number): Promise<Rep
 /** The faults, lies and changes of a seed with callers. */
 export function planWithCallers(subject: Subject, seed: number): Plan {
   const { kind, n, c } = subject.protocol.faults(subject.n, subject.slow ?? 0);
-  const draw = subject.users === true ? withUsers : withCallers;
-  return draw(planOf(subject, seed), majorities(kind, n, c).faulty);
+  return drawingOf(subject)(planOf(subject, seed), majorities(kind, n, c).faulty);
+}
+
+function drawingOf({ users, background }: Subject): typeof withCallers {
+  if (background === true) return withBackground;
+  return users === true ? withUsers : withCallers;
 }

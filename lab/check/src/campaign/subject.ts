@@ -46,6 +46,8 @@ export interface Subject {
   readonly intruder?: boolean | undefined;
   /** Whether the callers of `callers-campaign.ts` are certified users and their issuers. */
   readonly users?: boolean | undefined;
+  /** Whether their service has jobs, recurring commands and messages. */
+  readonly background?: boolean | undefined;
   /** Behaviours of Byzantine replicas; all of the catalogue if absent. */
   readonly behaviours?: readonly string[];
   /** Behaviours of Byzantine clients; all of the catalogue if absent. */
@@ -130,6 +132,18 @@ export function playPlan({ protocol }: Subject, plan: Plan): RunResult {
 
 /** The options of a subject that choose the kind of its plans. */
 export function variantOf(subject: Partial<NamedSubject>): Omit<NamedSubject, "protocol" | "n" | "slow"> {
-  const { replies, applications, changes, connections, links, callers, users, signers, intruder } = subject;
-  return { replies, applications, changes, connections, links, callers, users, signers, intruder };
+  const { replies, applications, changes, connections, links, signers, intruder } = subject;
+  const { callers, users, background } = subject;
+  return {
+    replies,
+    applications,
+    changes,
+    connections,
+    links,
+    callers,
+    users,
+    background,
+    signers,
+    intruder,
+  };
 }

@@ -102,6 +102,7 @@ export function missingInConnections({ counts, faults }: Tally): readonly string
 export function missingIn({ seeds, tally }: CampaignResult): readonly string[] {
   if (seeds < SEEDS_MIN) return [];
   if (tally.get("runs with users") > 0) return missingInUsers(tally);
+  if (tally.get("runs with background work") > 0) return missingInBackground(tally);
   if (tally.get("runs with callers") > 0) return missingInCallers(tally);
   return missingInPlans(seeds, tally);
 }
@@ -177,4 +178,20 @@ const USER_FAULTS = ["crash", "wrong clock", "lying clock", "user's old request 
 /** What a campaign with users should have seen, and has not. */
 export function missingInUsers({ counts, faults }: Tally): readonly string[] {
   return [...USER_COUNTS.filter((name) => !counts[name]), ...USER_FAULTS.filter((kind) => !faults[kind])];
+}
+
+const BACKGROUND_COUNTS = [
+  ...["finished jobs", "cancelled jobs", "repeated entries", "writes while a job is under way"],
+  ...["occurrences in time", "occurrences that were made up"],
+  ...["messages that arrived once", "messages that arrived again"],
+  ...["state transfers", "epochs that callers entered", "upgrades of the service"],
+];
+const BACKGROUND_FAULTS = ["crash", "lying clock", "lost acknowledgement", "repeated acknowledgement"];
+
+/** What a campaign with background work should have seen, and has not. */
+export function missingInBackground({ counts, faults }: Tally): readonly string[] {
+  return [
+    ...BACKGROUND_COUNTS.filter((name) => !counts[name]),
+    ...BACKGROUND_FAULTS.filter((kind) => !faults[kind]),
+  ];
 }

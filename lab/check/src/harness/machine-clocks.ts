@@ -16,6 +16,8 @@ export class MachineClocks {
    * A short jump of all clocks. Oracles are told the clocks without the jump, so no agreed time may show it.
    */
   jumpMillis = 0;
+  /** How far both clocks of every machine have leapt ahead. To a replica, that time has really passed. */
+  leapMillis: () => number = () => 0;
 
   /** The clocks of one replica. `onRead` gets each value of its wall clock. */
   of(
@@ -27,11 +29,11 @@ export class MachineClocks {
     return {
       clock: () => {
         lie = this.liars.get(self)?.();
-        const millis = lie?.clock ?? world.clockOf(self);
+        const millis = (lie?.clock ?? world.clockOf(self)) + this.leapMillis();
         onRead(millis);
         return millis + this.jumpMillis;
       },
-      monotonicClock: () => lie?.monotonic ?? world.monotonicClockOf(self),
+      monotonicClock: () => (lie?.monotonic ?? world.monotonicClockOf(self)) + this.leapMillis(),
     };
   }
 }

@@ -51,6 +51,8 @@ export interface Plan {
   readonly callers?: true;
   /** Whether those callers are certified users and their issuers. */
   readonly users?: true;
+  /** Whether the service of those callers has jobs, recurring commands and messages. */
+  readonly background?: true;
   /** Whether a faulty replica gets all reads without a slot, as a relay can, and power fails after writes. */
   readonly forgesVouches?: true;
   /** Whether the workload causes all faults and lies itself, each at the moment of a call. */

@@ -82,7 +82,9 @@ function replayCommand(subject: NamedSubject, seed: number): string {
   const { protocol, n, slow, replies, signers, intruder } = subject;
   const beside = slow === 0 ? "" : ` --slow ${slow}`;
   const style = replies === undefined ? "" : ` --replies ${replies}`;
-  const added = (["applications", "changes", "connections", "links", "callers", "users"] as const)
+  const added = (
+    ["applications", "changes", "connections", "links", "callers", "users", "background"] as const
+  )
     .map((flag) => (subject[flag] === true ? ` --${flag}` : ""))
     .join("");
   const trust = `${intruder === true ? " --intruder" : ""}${signers === "external" ? " --signers external" : ""}`;

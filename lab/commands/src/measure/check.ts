@@ -38,6 +38,7 @@ Examples:
   destiny check --connections --changes
   destiny check --callers --replicas 3
   destiny check --users --protocol dqpbft
+  destiny check --background --protocol dqpbft
   destiny check --intruder --seeds 1..10
   destiny check --intruder --signers external
   destiny check --protocol single-sbft --replicas 6 --slow 1
@@ -76,6 +77,7 @@ export function checkCommand(): Command {
     .addOption(linksOption())
     .addOption(callersOption())
     .addOption(usersOption())
+    .addOption(backgroundOption())
     .addOption(
       new Option(
         "--signers <kind>",
@@ -137,6 +139,11 @@ function usersOption(): Option {
   const text =
     "like --callers, with certified users: certificates, expiries and revocations under wrong clocks";
   return new Option("--users", text).implies({ callers: true });
+}
+
+function backgroundOption(): Option {
+  const text = "like --callers, with a service's jobs, recurring commands and outgoing messages";
+  return new Option("--background", text).implies({ callers: true }).conflicts("users");
 }
 
 async function replayOf(subject: NamedSubject, seed: number): Promise<Replayed> {

@@ -2,6 +2,7 @@ import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { ATTACHMENT_BUGS } from "./bugs/attachments.ts";
+import { BACKGROUND_BUGS } from "./bugs/background.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { CALLER_BUGS } from "./bugs/callers.ts";
 import { CLIENT_CHANGE_BUGS } from "./bugs/client-changes.ts";
@@ -69,6 +70,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...UNANIMOUS_READ_BUGS,
   ...TIME_BUGS,
   ...APPLICATION_BUGS,
+  ...BACKGROUND_BUGS,
   ...COLLECTION_BUGS,
   ...ORDERED_BUGS,
   ...STATE_TRANSFER_BUGS,

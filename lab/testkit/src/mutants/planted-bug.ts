@@ -33,6 +33,8 @@ export interface PlantedBug extends Edit {
   readonly callers?: boolean;
   /** Whether those callers are certified users, as with `destiny check --users`. */
   readonly users?: boolean;
+  /** Whether their service has background work, as with `destiny check --background`. */
+  readonly background?: boolean;
   /** The oracle that has to notice the bug in the random simulation. A seed in which another oracle objects first does not count. */
   readonly oracle?: OracleName | undefined;
   /**

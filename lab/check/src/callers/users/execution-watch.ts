@@ -1,9 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { ExecutedRequest } from "@destiny/core/replica/execution/executor";
-import { requestsOf } from "@destiny/core/wire/peers/batch";
-import { readingOf } from "@destiny/core/wire/peers/clock-reading";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { newestRoundIn } from "../../applications/clocks.ts";
 import type { EpochHarness } from "../../epochs/epoch-harness.ts";
 import type { Observer } from "../../harness/observer.ts";
 import { sameResults } from "../../oracles/model/sequential-model.ts";
@@ -50,7 +48,6 @@ export class ExecutionWatch {
   enter(harness: EpochHarness): Observer {
     const pending = new Map<string, Entry>();
     const judged = new Map<string, Entry>();
-    const hosts = harness.allHostKeys.filter((_, self) => !harness.faulty.has(self));
     this.#pending.set(harness, pending);
     return {
       readClock: (self, millis) => {
@@ -69,10 +66,7 @@ export class ExecutionWatch {
           );
         judged.set(position, own);
         this.#judge(own);
-        for (const request of requestsOf(value, digestOf).filter(
-          ({ client, valid }) => valid && hosts.includes(client),
-        ))
-          this.round = Math.max(this.round, readingOf(request)?.round ?? 0);
+        this.round = Math.max(this.round, newestRoundIn(value, harness));
       },
     };
   }

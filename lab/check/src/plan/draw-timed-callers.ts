@@ -10,14 +10,29 @@ import { oneOf, type Plan } from "./plan.ts";
 const STREAM = 8_000;
 /** Bursts need a client that the cluster does not list. */
 const LIES = CLOCK_LIES.filter((lie) => lie !== "bursting");
-/** The users go on for this time after the drawn faults, which may allow few calls. */
+/** The callers go on for this time after the drawn faults, which may allow few calls. */
 const LONGER_MICROS = 4_000_000;
 
+/** The plan's faults for a workload with certified users. */
+export function withUsers(drawn: Plan, maxFaulty: number): Plan {
+  return { ...withTimedCallers(drawn, maxFaulty), users: true };
+}
+
+/** The same faults for a workload with jobs, recurring commands and messages. In every third, the first change is an upgrade. */
+export function withBackground(drawn: Plan, maxFaulty: number): Plan {
+  const plan = withTimedCallers(drawn, maxFaulty);
+  const first = plan.seed % 3 === 0 ? plan.decisions.find((each) => each.kind === "change") : undefined;
+  const decisions = plan.decisions.map(
+    (each): Decision => (each === first ? { ...first, type: "upgrade" } : each),
+  );
+  return { ...plan, decisions, background: true };
+}
+
 /**
- * The plan's faults for a workload with certified users, with wrong and lying clocks. One replica is cut off
+ * The plan's faults for callers that depend on the time, with wrong and lying clocks. One replica is cut off
  * for a while, and the history is short, so that replicas fetch the state. Two plans of three have changes.
  */
-export function withUsers(drawn: Plan, maxFaulty: number): Plan {
+function withTimedCallers(drawn: Plan, maxFaulty: number): Plan {
   const random = new Random(drawn.seed).fork(STREAM);
   const { clientsMax: _, ...kept } = drawn.parameters;
   const parameters = { ...kept, replies: "proven" } as const;
@@ -35,7 +50,6 @@ export function withUsers(drawn: Plan, maxFaulty: number): Plan {
   const clocks = drawClocks(random, plan);
   return {
     ...plan,
-    users: true,
     homes: [],
     decisions: [...faults, ...lies, ...clocks, absence],
     historySlots: Math.min(plan.historySlots, 4),
