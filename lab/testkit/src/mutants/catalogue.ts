@@ -32,6 +32,7 @@ import { STATE_TRANSFER_BUGS } from "./bugs/state-transfer.ts";
 import { TIME_BUGS } from "./bugs/time.ts";
 import { TRUST_BUGS } from "./bugs/trust.ts";
 import { UNANIMOUS_READ_BUGS } from "./bugs/unanimous-reads.ts";
+import { MESSAGE_BUGS } from "./bugs/messages.ts";
 import { USER_BUGS } from "./bugs/users.ts";
 import { VARIANT_BUGS } from "./bugs/variants.ts";
 import { VIEW_CHANGE_SAFETY_BUGS } from "./bugs/view-change.ts";
@@ -64,6 +65,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...CALLER_BUGS,
   ...USER_BUGS,
   ...ATTACHMENT_BUGS,
+  ...MESSAGE_BUGS,
   ...LIVE_QUERY_BUGS,
   ...LOST_QUORUM_BUGS,
   ...RECORDED_READ_BUGS,

@@ -2,7 +2,7 @@ import { flawAtLevel } from "@destiny/core/service/versions/needed-rules";
 import { expect, test } from "vitest";
 import { z } from "zod";
 import booking from "../../../../tests/support/services/booking-service.ts";
-import { command, defineService, internal } from "../index.ts";
+import { collection, command, defineService, internal } from "../index.ts";
 import { testService } from "../testing.ts";
 
 test("a test reads the messages of the commands that have returned, and answers each once", async () => {
@@ -72,6 +72,33 @@ test("a later version must take the answers to the messages that wait, and gets 
   const fromPrevious = { calls: { booked: { name: "noted" } } } as never;
   const upgraded = tested.upgrade(defineService({ ...second, convertsFrom: 1, fromPrevious }));
   expect(upgraded.deliver(id)).toEqual([{ command: "booked", at: upgraded.now }]);
+});
+
+test("a job sends more messages than one command may, each with an id of its own, and none of a failed entry", async () => {
+  const tested = testService(
+    defineService({
+      name: "sender",
+      collections: { rows: collection(z.int()) },
+      initial({ rows }) {
+        for (let row = 0; row < 900; row += 1) rows.set(`row ${row}`, row);
+      },
+      channels,
+      jobs: {
+        notify: {
+          over: "rows",
+          each(_state, [, row], _argument, { send }) {
+            for (const to of ["a", "b", "c"]) send("erp", { to, body: null });
+            if (row === 500) throw new Error("as planned");
+          },
+        },
+      },
+      commands: { start: (_state, _, { startJob }) => startJob("notify") },
+    }),
+  );
+  await tested.client("ann").start();
+  tested.runSteps();
+  const ids = tested.messages.map(({ id }) => id);
+  expect([ids.length, new Set(ids).size, tested.failures.length]).toEqual([3 * 899, 3 * 899, 1]);
 });
 
 test("only the commands of a service with channels have send", async () => {
