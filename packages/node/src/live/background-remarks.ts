@@ -42,7 +42,9 @@ export function backgroundRemarksOf(statuses: readonly StatusReport[]): string[]
   const background = backgroundOf(statuses);
   return background === undefined
     ? []
-    : [...heldCommandsOf(background), ...heldJobsOf(background), ...backlogRemarksOf(background)].map(harmless);
+    : [...heldCommandsOf(background), ...heldJobsOf(background), ...backlogRemarksOf(background)].map(
+        harmless,
+      );
 }
 
 function heldJobsOf({ jobs }: BackgroundStatus): string[] {
