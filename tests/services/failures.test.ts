@@ -33,6 +33,8 @@ test("an operator sees failures and recurring commands, and repeats and dismisse
     stderr: expect.stringContaining("only an administrator"),
   });
   await calls.mend();
+  // The administrator is no client, and with an open history it is no special reader either.
+  expect(await run("history", "--readers", "clients")).toMatchObject({ code: 0 });
   expect(await run("failures", "dismiss", "failure-2")).toMatchObject({
     code: 0,
     stdout: "Dismissed 1 failure.\n",

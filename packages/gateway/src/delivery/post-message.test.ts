@@ -38,7 +38,7 @@ async function postTo(
 
 test("a request verifies under each secret, and has the message's id as its idempotency key", async () => {
   const { requests, ...posted } = await postTo((response) => response.end('{"voucher":1}'));
-  expect(posted).toEqual({ outcome: "delivered", answer: Buffer.from('{"voucher":1}') });
+  expect(posted).toEqual({ outcome: "delivered", answer: new TextEncoder().encode('{"voucher":1}') });
   const { body = "", headers = {} } = requests[0] ?? {};
   const verify = (byte: number) =>
     new Webhook(secretOf(byte)).verify(body, headers as Record<string, string>);
@@ -69,11 +69,17 @@ test.each([
 
 test.each([
   ["OK", "is not JSON"],
+  ['{"__proto__":1}', "has a member __proto__"],
   ['{"voucher":12345678901234567891}', "would be rounded"],
 ])("the answer %s is refused, unless the channel takes none", async (body, cause) => {
   const respond = (response: ServerResponse) => response.end(body);
   expect(await postTo(respond)).toMatchObject({ outcome: "refused", cause: expect.stringContaining(cause) });
   expect(await postTo(respond, { answerCommand: undefined })).toMatchObject({ outcome: "delivered" });
+});
+
+test("an answer may begin with a byte order mark", async () => {
+  const posted = await postTo((response) => response.end('\ufeff"v"'));
+  expect(posted.outcome === "delivered" && Buffer.from(posted.answer ?? []).toString()).toBe('"v"');
 });
 
 test("a long answer is refused before its end", async () => {

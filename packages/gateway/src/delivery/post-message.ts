@@ -6,7 +6,7 @@ import {
   textOfMessageId,
   type WaitingMessage,
 } from "@destiny/core/wire/clients/outgoing-messages";
-import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
+import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { Webhook } from "standardwebhooks";
 import { describeUnreachable } from "../sign-in/provider-fetch.ts";
 import type { Receiver } from "./settings.ts";
@@ -84,11 +84,17 @@ async function readWithin({ body }: Response): Promise<Uint8Array | null> {
 }
 
 /** The message stays until the service can read its answer, so that a mended receiver can still give one. */
-function answerIn(bytes: Uint8Array | null): Posted {
+function answerIn(body: Uint8Array | null): Posted {
   const refused = (flaw: string): Posted => ({ outcome: "refused", cause: `its answer ${flaw}` });
-  if (bytes === null) return refused(`has more than ${MESSAGE_SIZES.answerBytesMax} bytes`);
-  if (bytes.length === 0) return { outcome: "delivered", answer: NO_ANSWER };
-  if (unlessFailing(() => decodeJson(bytes)) === undefined) return refused("is not JSON");
-  if (findJsonLoss(decodeUtf8(bytes)) === undefined) return { outcome: "delivered", answer: bytes };
+  if (body === null) return refused(`has more than ${MESSAGE_SIZES.answerBytesMax} bytes`);
+  // The decoder drops a byte order mark.
+  const text = unlessFailing(() => new TextDecoder("utf-8", { fatal: true }).decode(body));
+  if (text === "") return { outcome: "delivered", answer: NO_ANSWER };
+  if (text === undefined || unlessFailing(() => JSON.parse(text)) === undefined)
+    return refused("is not JSON in UTF-8");
+  const answer = encodeUtf8(text);
+  if (unlessFailing(() => decodeJson(answer)) === undefined)
+    return refused("is nested too deeply, or has a member __proto__ or half of a surrogate pair");
+  if (findJsonLoss(text) === undefined) return { outcome: "delivered", answer };
   return refused("has a member twice, or a number that would be rounded");
 }

@@ -249,8 +249,8 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
   if (bad.length > 0) return bad;
   const hindered = replicas.filter(({ condition }) => condition === "recovering" || condition === "blocked");
   return [
-    progressRemark(sight),
     ...failureRemarksOf(statuses).map(noticeRemark),
+    progressRemark(sight),
     ...backgroundRemarksOf(statuses).map(noticeRemark),
     ...hindered.map(({ member, state }) =>
       noticeRemark(`Replica ${member} ${state.startsWith("hears") ? "" : "is "}${state}.`),

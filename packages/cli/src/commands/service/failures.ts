@@ -102,7 +102,7 @@ async function ask<Answer>(db: Connection, request: FailureRequest): Promise<Ans
       );
     if (hasCode(error, "NOT_ADMITTED"))
       throw new Failure(
-        "the cluster refuses this key: give an administrator's key. The cluster needs feature level 10, and while its history is open to clients, the key must be admitted as a client",
+        "the cluster refuses this key: give an administrator's key. The cluster needs feature level 10",
       );
     throw error;
   }

@@ -43,8 +43,12 @@ export class FailureRunner {
 
   /** Whether an administrator asks about failures, for which it need not be admitted as a client. */
   accepts({ identity, soleOperation }: Request): boolean {
-    const isAboutFailures = soleOperation?.[0] === OperationKind.Failures && this.#table.isOpen;
-    return isAboutFailures && this.#administrators.keys.includes(identity);
+    return soleOperation?.[0] === OperationKind.Failures && this.serves(identity);
+  }
+
+  /** Whether this key may ask about failures. */
+  serves(key: Digest): boolean {
+    return this.#table.isOpen && this.#administrators.keys.includes(key);
   }
 
   run(operation: Uint8Array, key: Digest | undefined, work: WorkMeter): Outcome {

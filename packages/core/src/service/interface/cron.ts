@@ -27,12 +27,18 @@ const LAST_DAY = 32;
 const LENGTH_MAX = 200;
 const MONTH_DAYS = [31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31];
 const DAY_OF_MONTH: Field = { name: "day of the month", min: 1, max: 31 };
+const DAY_OF_WEEK: Field = {
+  name: "day of the week",
+  min: 0,
+  max: 7,
+  words: "SUN MON TUE WED THU FRI SAT".split(" "),
+};
 const FIELDS: readonly Field[] = [
   { name: "minute", min: 0, max: 59 },
   { name: "hour", min: 0, max: 23 },
   DAY_OF_MONTH,
   { name: "month", min: 1, max: 12, words: "JAN FEB MAR APR MAY JUN JUL AUG SEP OCT NOV DEC".split(" ") },
-  { name: "day of the week", min: 0, max: 7, words: "SUN MON TUE WED THU FRI SAT".split(" ") },
+  DAY_OF_WEEK,
 ];
 
 /** Throws an error whose message says what is wrong with the expression. */
@@ -61,8 +67,10 @@ function valuesOf(item: string, field: Field): number[] {
   const [, range, from, to, step] = /^(\*|(\w+)(?:-(\w+))?)(?:\/(\d+))?$/.exec(item) ?? [];
   if (range === undefined || (step !== undefined && from !== undefined && to === undefined))
     throw new Error(`the ${field.name} "${item}" has none of the forms *, 5, 1-5, */2 and 1-5/2`);
-  const [first, last] =
+  const [first, end] =
     from === undefined ? [field.min, field.max] : [numberOf(from, field), numberOf(to ?? from, field)];
+  // Sunday is both 0 and 7, so SAT-SUN is a range.
+  const last = field === DAY_OF_WEEK && end === 0 && first > 0 ? field.max : end;
   const stride = Number(step ?? 1);
   if (last < first) throw new Error(`the ${field.name} "${item}" ends before it begins`);
   if (stride < 1 || stride > field.max)

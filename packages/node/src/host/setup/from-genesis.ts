@@ -59,16 +59,24 @@ export function valueHash(): Hash {
   return hashingRequestsOnce(digestOf);
 }
 
+function setOf(keys: readonly string[]): Set<Digest> {
+  return new Set(keys.map((key) => toDigest(fromHex(key))));
+}
+
+/** As `trustedReadersOf`, in the form that the core takes. */
+export function trustedKeysOf(genesis: Genesis): Set<Digest> {
+  return setOf(trustedReadersOf(genesis));
+}
+
 /** Who may submit, in the form that the core takes. */
 export function clientPolicyOf(genesis: Genesis): ClientPolicy {
   const { admission, parameters } = genesis;
-  const setOf = (keys: readonly string[]): Set<Digest> => new Set(keys.map((key) => toDigest(fromHex(key))));
   const names =
     admission.names &&
     new Map(Object.entries(admission.names).map(([key, name]) => [toDigest(fromHex(key)), name]));
   const history = genesis.history && {
     isClosed: isHistoryClosed(genesis),
-    trustedReaders: setOf(trustedReadersOf(genesis)),
+    trustedReaders: trustedKeysOf(genesis),
   };
   const owners = new Map<Digest, string>();
   for (const [part, name] of ownersIn(genesis))

@@ -1,7 +1,8 @@
 import { OLD_LIBRARY } from "@destiny/client/links/client-protocols";
 import type { Driven } from "@destiny/core/replica/machine/driven";
 import type { Replica } from "@destiny/core/replica/replica";
-import { isAdmitted, isTrustedReader } from "@destiny/core/replica/state/clients/client-policy";
+import { isAdmitted } from "@destiny/core/replica/state/clients/client-policy";
+import { identityOf } from "@destiny/core/wire/clients/client-id";
 import { clientsAndRelaysRoom, handshakesWithin, replicaRoom } from "../../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { ClientPort } from "../../transport/clients/client-port.ts";
@@ -16,7 +17,7 @@ import { DEFAULT_CLIENT_LIMITS } from "../../transport/clients/options.ts";
 
 import type { Refusals } from "../driver/refusals.ts";
 import type { ReplicaDriver } from "../driver/replica-driver.ts";
-import { clientPolicyOf } from "./from-genesis.ts";
+import { clientPolicyOf, trustedKeysOf } from "./from-genesis.ts";
 
 type Reporter = Pick<Refusals, "report">;
 
@@ -45,6 +46,8 @@ export function openClientServer(
   { driver, replica, port, refusals, exports, users }: ClientServerParts,
 ): ClientServer {
   const clientPolicy = clientPolicyOf(configuration.genesis);
+  // Administrators ask about failures, whoever may read the history.
+  const trustedKeys = trustedKeysOf(configuration.genesis);
   return new ClientServer(
     {
       ...portOptionsOf(configuration, refusals),
@@ -56,7 +59,7 @@ export function openClientServer(
       onLeft: (client) => replica.gate.forget(client),
       callerOf: (key) => replica.userState.users.callerOf(key),
       onInquire: (inquiry) => driver.inquire(inquiry),
-      admits: (client) => isAdmitted(clientPolicy, client) || isTrustedReader(clientPolicy, client),
+      admits: (client) => isAdmitted(clientPolicy, client) || trustedKeys.has(identityOf(client)),
       admitsAnyone: clientPolicy.type !== "list",
       users,
       onSubmit: (request) => driver.submit(request),
