@@ -72,15 +72,16 @@ type Encode = (name: keyof IndexRange, encoder?: (key: never) => string) => stri
 function prefixOfRows(range: IndexRange, encode: Encode, errorOf: ErrorOf): string {
   const { equals, prefix, startsWith } = range;
   // An `equals` that is undefined by mistake must not select all entries.
-  if (equals !== undefined || "equals" in range) {
-    if (prefix !== undefined) throw errorOf("give equals or prefix, not both");
-    if (startsWith !== undefined) throw errorOf("give startsWith or equals, not both");
-    return rowOf(encode("equals"), "");
-  }
-  if (startsWith !== undefined) {
-    if (prefix !== undefined) throw errorOf("give startsWith or prefix, not both");
-    return encode("startsWith", encodeBeginning);
-  }
+  const hasEquals = equals !== undefined || "equals" in range;
+  const hasBeginning = startsWith !== undefined;
+  if (hasEquals && prefix !== undefined) throw errorOf("give equals or prefix, not both");
+  if (hasBeginning && hasEquals) throw errorOf("give startsWith or equals, not both");
+  if (hasBeginning && prefix !== undefined) throw errorOf("give startsWith or prefix, not both");
+  if (hasEquals) return rowOf(encode("equals"), "");
+  return hasBeginning ? encode("startsWith", encodeBeginning) : encodedPrefix(prefix, encode);
+}
+
+function encodedPrefix(prefix: IndexRange["prefix"], encode: Encode): string {
   if (typeof prefix === "string") return encode("prefix", encodeTextPrefix);
   const beginsEveryKey = prefix === undefined || (Array.isArray(prefix) && prefix.length === 0);
   return beginsEveryKey ? "" : encode("prefix");
