@@ -55,7 +55,8 @@ export const ATTACHMENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "takes and erases although the command fails",
     file: `${INVOCATION}/running-invocation.ts`,
     find: "this.#isInCommand = false;",
-    replace: "this.#isInCommand = false; if (!hasReturned || refusal !== null) this.#attachmentChanges?.commit();",
+    replace:
+      "this.#isInCommand = false; if (!hasReturned || refusal !== null) this.#attachmentChanges?.commit();",
     ...CAMPAIGN,
   },
   "attachments-rival-takes": {
