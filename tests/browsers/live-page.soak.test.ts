@@ -214,7 +214,8 @@ test("the page shows recurring commands and failures, and a failure's error only
   const gateway = await open(`${cluster.replicas[1]?.http}`);
   await page.getByRole("row", { name: /closeYear.*Asia\/Tokyo.*12-31 15:00 UTC/ }).waitFor(PATIENCE);
   await destiny("call", "plan", '"<img src=x>"', "--dir", folder);
-  for (const each of [page, gateway.page]) await says(each, "1 failure waits to be repeated or dismissed");
+  for (const each of [page, gateway.page])
+    await each.getByRole("alert").getByText("1 failure waits to be repeated or dismissed").waitFor(PATIENCE);
   await page.getByRole("tab", { name: "Failures" }).click();
   await row(page, "failure-2").getByText("no address for <img src=x>").waitFor(PATIENCE);
   expect([await gateway.page.getByText("no address").count(), complaints]).toEqual([0, []]);

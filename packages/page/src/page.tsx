@@ -5,7 +5,7 @@ import type { LiveReport } from "@destiny/node/live/live-report";
 import { powerWarningOf } from "@destiny/node/live/volatile-signers";
 import type { JSX } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { Background } from "./background.tsx";
+import { Background, FailureNotice } from "./background.tsx";
 import { CallForm } from "./call-form.tsx";
 import { Charts } from "./charts.tsx";
 import { Data } from "./data/data.tsx";
@@ -55,6 +55,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
       <ClusterHeader report={report} runs={serviceOf(report, service)} size={view.replicas.length} />
       <main class={lost === false ? undefined : "stale"}>
         {lost}
+        <FailureNotice statuses={statuses} />
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
         <Survival report={report} />
         <OwnService service={service} mayCall={hasAccess} user={local?.user} follow={follow} />

@@ -2,7 +2,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { InstanceStatus } from "@destiny/core/ordering/orderer";
 import type { StatusReport } from "../observability/status-report.ts";
 import { attachmentWarningsOf } from "./attachment-warnings.ts";
-import { backgroundRemarksOf, failureRemarksOf } from "./background-remarks.ts";
+import { backgroundRemarksOf } from "./background-remarks.ts";
 import { conversionRemarksOf } from "./conversion-remarks.ts";
 import { disagreementRemarksOf, NO_QUORUM_REMEDY, stoppedBeyondQuorum } from "./disagreement-remarks.ts";
 import { divergences } from "./divergences.ts";
@@ -249,7 +249,6 @@ function remarksOn(sight: RemarkInput): readonly Remark[] {
   if (bad.length > 0) return bad;
   const hindered = replicas.filter(({ condition }) => condition === "recovering" || condition === "blocked");
   return [
-    ...failureRemarksOf(statuses).map(noticeRemark),
     progressRemark(sight),
     ...backgroundRemarksOf(statuses).map(noticeRemark),
     ...hindered.map(({ member, state }) =>

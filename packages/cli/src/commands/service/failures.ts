@@ -82,7 +82,7 @@ async function failures(
         ? printPage(await ask(db, { action, ...selection }), json)
         : printSettled(action, await settle(db, { action, ...selection }), json),
     readExportKey(keyPathOf(options)),
-  );
+  ).catch(explain);
 }
 
 function keyPathOf(options: ClientOptions): string {
@@ -91,21 +91,16 @@ function keyPathOf(options: ClientOptions): string {
   throw new UsageError("only an administrator may see failures: give the key with --key FILE");
 }
 
-async function ask<Answer>(db: Connection, request: FailureRequest): Promise<Answer> {
+function ask<Answer>(db: Connection, request: FailureRequest): Promise<Answer> {
   const decode = (bytes: Uint8Array): Answer => JSON.parse(decodeUtf8(bytes));
-  try {
-    return await db.execute(() => ({ bytes: encodeFailureRequest(request) }), { encoding: "json", decode });
-  } catch (error) {
-    if (hasCode(error, "UNKNOWN_OPERATION"))
-      throw new Failure(
-        "this cluster keeps no failures: that needs a service of your own, and feature level 10",
-      );
-    if (hasCode(error, "NOT_ADMITTED"))
-      throw new Failure(
-        "the cluster refuses this key: give an administrator's key. The cluster needs feature level 10",
-      );
-    throw error;
-  }
+  return db.execute(() => ({ bytes: encodeFailureRequest(request) }), { encoding: "json", decode });
+}
+
+function explain(error: unknown): never {
+  const need = "needs a service of your own at feature level 10";
+  if (hasCode(error, "UNKNOWN_OPERATION")) throw new Failure(`this cluster keeps no failures: that ${need}`);
+  if (!hasCode(error, "NOT_ADMITTED")) throw error;
+  throw new Failure(`the cluster refuses this key: give an administrator's key. This command ${need}`);
 }
 
 /** Goes through all pages. */
