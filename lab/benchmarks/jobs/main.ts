@@ -52,7 +52,9 @@ async function measure(
           measured.interestCents = await client.addInterest(day);
         }),
       );
-      measured.cpuMillis.push((cpuMillisOf(cluster.serverPids) - before) / REPLICAS);
+      const cpuMillis = (cpuMillisOf(cluster.serverPids) - before) / REPLICAS;
+      measured.cpuMillis.push(cpuMillis);
+      note(`${name}: run ${run} has cost a replica ${Math.round(cpuMillis)} ms`);
     }
     return measured;
   } finally {
