@@ -1,5 +1,6 @@
 import { JOB_WORK } from "@destiny/core/replica/execution/time/work-limits";
 import { backgroundStatusOf } from "@destiny/core/replica/wiring/background-status";
+import { collection } from "@destiny/core/service/collections/collection";
 import { JOB_LIMITS } from "@destiny/core/service/interface/job-work";
 import { flawAtLevel } from "@destiny/core/service/versions/needed-rules";
 import { expect, test, vi } from "vitest";
@@ -282,6 +283,16 @@ test("an entry whose conversion fails is a failed entry, and the index that the 
   expect(bed.progress(id)).toMatchObject({ status: "done", visited: 39, failed: 1 });
   expect(bed.failures).toMatchObject([{ key: 20, error: expect.stringContaining("no way") }]);
   expect([bed.keysWith("##1#"), bed.keysWith("##marks#")]).toEqual([[], []]);
+});
+
+test("the rows of an index that a version drops stay until the job has passed them", () => {
+  const { bed, start } = open(40);
+  const id = start();
+  const collections = { rows: collection().withKey("number").withSums("visits"), notes: collection() };
+  const jobs = { count: { argument: ledger.jobs?.get("count")?.argument, over: "rows", each() {} } };
+  bed.upgrade(ledgerWith({ version: 2, previous: ledger, collections, jobs }));
+  bed.settle();
+  expect([bed.progress(id).visited, bed.keysWith("##1#")]).toEqual([40, []]);
 });
 
 test("a version that declares a job over another collection stops it", () => {
