@@ -626,7 +626,10 @@ tests:
   - name: DestinyMessagesWaiting stays quiet
     interval: 1m
     input_series:
-      - { series: 'destiny_oldest_message_timestamp_seconds{organisation="a",channel="erp"}', values: 0+50x60 }
+      - {
+          series: 'destiny_oldest_message_timestamp_seconds{organisation="a",channel="erp"}',
+          values: 0+50x60,
+        }
     promql_expr_test:
       - {
           expr: 'count(ALERTS{alertname="DestinyMessagesWaiting",alertstate="firing"}) or vector(0)',
