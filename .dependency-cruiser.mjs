@@ -204,11 +204,14 @@ export default {
       name: "cli-uses-the-public-client",
       comment:
         "A command connects by connect of destiny. The exceptions need what that connection hides: " +
-        "a command's position in its slot and queries that no service has (up), and raw operations (export, dev).",
+        "a command's position in its slot and queries that no service has (up), and raw operations (export, messages, dev).",
       severity: "error",
       from: {
         path: "^packages/cli/src/",
-        pathNot: [TESTS, "^packages/cli/src/(up/|dev/dev-openers|commands/(run/up|back-up/export)\\.ts$)"],
+        pathNot: [
+          TESTS,
+          "^packages/cli/src/(up/|dev/dev-(openers|deliveries)|commands/(run/up|back-up/export|service/messages)\\.ts$)",
+        ],
       },
       to: { path: "^packages/client/src/calls/open-client\\.ts$" },
     },

@@ -34,6 +34,7 @@ const VARIABLES = {
     "The cluster's folder: the default of `--dir` for commands that use a running cluster, and for `connect()` without `DESTINY_CONNECT`.",
   DESTINY_LOCK_KEY: "Set by `destiny lock` for its command: the key that holds the lock.",
   DESTINY_LOCK_MARKS: "Set by `destiny lock` for its command: marks the processes that the command starts.",
+  DESTINY_GATEWAY_DELIVER: "The default of `--deliver` for `destiny gateway`.",
   DESTINY_GATEWAY_SEALING_KEY: "The default of `--sealing-key` for `destiny gateway`.",
   DESTINY_LOCK_TOKEN:
     "Set by `destiny lock` for its command: the fencing token, which is higher for each later holder.",

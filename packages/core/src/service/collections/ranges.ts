@@ -73,12 +73,11 @@ function prefixOfRows(range: IndexRange, encode: Encode, errorOf: ErrorOf): stri
   const { equals, prefix, startsWith } = range;
   // An `equals` that is undefined by mistake must not select all entries.
   const hasEquals = equals !== undefined || "equals" in range;
-  const hasBeginning = startsWith !== undefined;
   if (hasEquals && prefix !== undefined) throw errorOf("give equals or prefix, not both");
-  if (hasBeginning && hasEquals) throw errorOf("give startsWith or equals, not both");
-  if (hasBeginning && prefix !== undefined) throw errorOf("give startsWith or prefix, not both");
-  if (hasEquals) return rowOf(encode("equals"), "");
-  return hasBeginning ? encode("startsWith", encodeBeginning) : encodedPrefix(prefix, encode);
+  if (startsWith === undefined) return hasEquals ? rowOf(encode("equals"), "") : encodedPrefix(prefix, encode);
+  if (hasEquals) throw errorOf("give startsWith or equals, not both");
+  if (prefix !== undefined) throw errorOf("give startsWith or prefix, not both");
+  return encode("startsWith", encodeBeginning);
 }
 
 function encodedPrefix(prefix: IndexRange["prefix"], encode: Encode): string {

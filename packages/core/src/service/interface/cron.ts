@@ -67,10 +67,7 @@ function valuesOf(item: string, field: Field): number[] {
   const [, range, from, to, step] = /^(\*|(\w+)(?:-(\w+))?)(?:\/(\d+))?$/.exec(item) ?? [];
   if (range === undefined || (step !== undefined && from !== undefined && to === undefined))
     throw new Error(`the ${field.name} "${item}" has none of the forms *, 5, 1-5, */2 and 1-5/2`);
-  const [first, end] =
-    from === undefined ? [field.min, field.max] : [numberOf(from, field), numberOf(to ?? from, field)];
-  // Sunday is both 0 and 7, so SAT-SUN is a range.
-  const last = field === DAY_OF_WEEK && end === 0 && first > 0 ? field.max : end;
+  const [first, last] = from === undefined ? [field.min, field.max] : boundsOf(from, to ?? from, field);
   const stride = Number(step ?? 1);
   if (last < first) throw new Error(`the ${field.name} "${item}" ends before it begins`);
   if (stride < 1 || stride > field.max)
@@ -79,6 +76,12 @@ function valuesOf(item: string, field: Field): number[] {
     { length: Math.floor((last - first) / stride) + 1 },
     (_, index) => first + index * stride,
   );
+}
+
+function boundsOf(from: string, to: string, field: Field): [first: number, last: number] {
+  const [first, last] = [numberOf(from, field), numberOf(to, field)];
+  // Sunday is both 0 and 7, so SAT-SUN is a range.
+  return [first, field === DAY_OF_WEEK && last === 0 && first > 0 ? field.max : last];
 }
 
 function numberOf(text: string, { name, min, max, words = [] }: Field): number {

@@ -12,7 +12,7 @@ export interface TemporalMeter {
 }
 
 /** The patterns of the library can take a time that grows faster than the text. */
-export const TEMPORAL_TEXT_MAX = 256;
+const TEMPORAL_TEXT_MAX = 256;
 /** Far above the nanoseconds of the last instant. The library would print a larger number in its message. */
 const BIG_INTEGER_MAX = 1n << 128n;
 const STEPS = { text: 100, character: 12, member: 40, object: 300, error: 2_000 } as const;

@@ -25,7 +25,7 @@ export interface MessageLoad {
  * What one party may have waiting for one organisation: 100,000 messages or 64 MiB (docs/adr/scheduled-work.md). It
  * decides results, so a change needs a feature level.
  */
-export const BACKLOG_LIMIT: MessageLoad = { count: 100_000, bytes: 67_108_864 };
+const BACKLOG_LIMIT: MessageLoad = { count: 100_000, bytes: 67_108_864 };
 
 /** About what a message's entry takes beside its body. */
 export const MESSAGE_ENTRY_BYTES = 128;
