@@ -122,6 +122,8 @@ test("what a service cannot use names its cause", () => {
   const naming = (cause: string) => expect.stringContaining(cause);
   expectOutcomes({
     "new SharedArrayBuffer(1)": naming("SharedArrayBuffer is not defined, or cannot be used in a service"),
+    "(() => { try { Atomics; } catch ({ message }) { return message; } })()": naming("in a service"),
+    "(() => { try { WebAssembly; } catch (error) { throw error; } })()": naming("in a service"),
     'new URLPattern("https://a.example")': naming("URLPattern cannot be used in a service"),
     "new Intl.DurationFormat()": naming("Intl cannot be used in a service"),
     [`${ZONED}.toLocaleString()`]: naming("the machine's locale"),

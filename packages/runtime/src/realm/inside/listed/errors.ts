@@ -1,5 +1,19 @@
+import { isNativeError } from "node:util/types";
 import { CALLER_TEXT } from "@destiny/core/service/values/failure-text";
 import { hideFrames } from "../../../determinism/output/hidden-stacks.ts";
+import { hasNode26 } from "../../../determinism/portable/language-level.ts";
+
+/** V8's messages for the parts of the language that a service lacks. They stay undefined, because packages test for them. */
+const ABSENT = ["Atomics", "SharedArrayBuffer", "WebAssembly"].map((name) => `${name} is not defined`);
+
+/** Adds the cause to such an error when a service catches it. */
+export function explainAbsent(error: unknown): void {
+  if (!(hasNode26() && isNativeError(error))) return;
+  const message = Object.getOwnPropertyDescriptor(error, "message")?.value;
+  if (!ABSENT.includes(message)) return;
+  const value = `${message}, because it cannot be used in a service`;
+  for (const key of ["message", CALLER_TEXT]) Reflect.defineProperty(error, key, { value });
+}
 
 /** Keeps stack frames from the service, and tells callers the texts of its errors. */
 export function prepareErrors(): void {

@@ -7,6 +7,7 @@ import { rewordMessage } from "../../engine-messages.ts";
 import { countSizeSteps } from "../../metering/counting.ts";
 import { countingGuard } from "../../metering/counting-guard.ts";
 import { noteThrown } from "../../metering/meter.ts";
+import { explainAbsent } from "../listed/errors.ts";
 import { OWN_GUARD } from "../prices/own-functions.ts";
 import { PRICES_RUNTIME } from "../prices/runtime.ts";
 import { STEPS } from "../prices/sizes.ts";
@@ -43,6 +44,7 @@ export const METERING_RUNTIME: object = {
     given === Reflect.get(globalThis, "eval") ? countedSource(source) : source,
   caught(steps: number, error: unknown): void {
     noteThrown(error);
+    explainAbsent(error);
     countSizeSteps(STEPS.character * rewordMessage(error));
     step(THROW_STEPS + steps);
     countSizeSteps(errorSteps(error));
