@@ -1,4 +1,4 @@
-// Writes the script that runs inside a service's realm (docs/adr/service-realm.md). The script takes the modules that
+// Writes the script that runs inside a service's realm (docs/design.md#the-realm). The script takes the modules that
 // shared-modules.ts lists from the process, and has its own copies of all others.
 import { readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";

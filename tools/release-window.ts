@@ -1,4 +1,4 @@
-// The house rules that keep code for earlier releases from piling up. docs/adr/releases.md has the reasons.
+// The house rules that keep code for earlier releases from piling up. docs/design.md#upgrading-destiny has the reasons.
 
 export interface LineRule {
   readonly says: string;

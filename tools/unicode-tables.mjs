@@ -1,5 +1,6 @@
-// Writes the tables of Unicode that decide what a service's regular expressions match (docs/adr/patterns.md).
-// A feature level keeps its tables for good: for another version of Unicode, write another file.
+// Writes the tables of Unicode that decide what a service's regular expressions match
+// (docs/design.md#regular-expressions). A feature level keeps its tables for good: for another version of Unicode,
+// write another file.
 //   node tools/unicode-tables.mjs
 import { writeFileSync } from "node:fs";
 import { createRequire } from "node:module";

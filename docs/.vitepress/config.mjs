@@ -66,6 +66,7 @@ const MANUAL = [
   group("Security", {
     "What is promised": "/repository/SECURITY",
     "Threat model": "/threat-model",
+    Design: "/design",
     Advisories: "/repository/ADVISORIES",
   }),
   group("The paper", {
@@ -103,7 +104,7 @@ const MAINTAINERS = [
     Protocols: "/protocols/",
     Reliability: "/maintainers/reliability",
     "What signatures bind": "/maintainers/bindings",
-    "Decision records": "/adr/",
+    Dependencies: "/maintainers/dependencies",
   }),
 ];
 
@@ -111,7 +112,6 @@ const MAINTAINERS = [
 const APART = {
   "/experiments/": EXPERIMENTS,
   "/repository/lab/records/": EXPERIMENTS,
-  "/adr/": MAINTAINERS,
   "/protocols/": MAINTAINERS,
   "/maintainers/": MAINTAINERS,
   "/repository/ARCHITECTURE": MAINTAINERS,

@@ -46,6 +46,6 @@ test("the search covers the manual and its reference, and leaves out the pages f
   const index = read(filesOf(SITE).find((file) => file.includes("localSearchIndex"))!);
   expect(index).toContain("/recovery.html#backups");
   expect(index).toContain("/reference/settings.html#environment-variables");
-  expect(index).not.toContain("/adr/");
+  expect(index).toContain("/design.html#epochs");
   expect(index).not.toContain("/maintainers/");
 });

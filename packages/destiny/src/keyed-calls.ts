@@ -39,7 +39,7 @@ export interface KeyedSettings {
   readonly epoch: () => Level;
 }
 
-/** Sends a connection's commands together with their idempotency keys (docs/adr/repeats.md). */
+/** Sends a connection's commands together with their idempotency keys (docs/design.md#idempotency-keys). */
 export class KeyedCalls {
   readonly #send: Execute;
   readonly #settings: KeyedSettings;

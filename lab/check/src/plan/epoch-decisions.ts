@@ -46,7 +46,7 @@ export const SABOTAGES = [
 ] as const;
 export type Sabotage = (typeof SABOTAGES)[number];
 
-/** The moments of a change at which a machine can crash (docs/adr/epochs.md, steps 3 to 7). */
+/** The moments of a change at which a machine can crash (docs/design.md#epochs, steps 3 to 7). */
 export const STEPS = [
   "Ready sent",
   "final checkpoint",

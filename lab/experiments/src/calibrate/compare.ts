@@ -85,7 +85,8 @@ function machineOf(profile: CostProfile, configuration: Configuration, processor
   return {
     ...(certificates === "list" ? withListCertificates(profile, faults) : bls),
     processors: { count: processors, workers: processors, shared: true, source: "the measured machine" },
-    // One sync of the log makes a record and its counter durable (docs/adr/store.md), so a replica waits only once.
+    // One sync of the log makes a record and its counter durable (docs/design.md#the-log), so a replica waits only
+    // once.
     disk: { micros: Math.max(1, lanes.delayMicros), source: lanes.source },
     lanes: { ...lanes, delayMicros: 0 },
   };

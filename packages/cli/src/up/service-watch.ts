@@ -15,7 +15,10 @@ import type { ReplicaSwitches } from "./replica-switches.ts";
 const PATIENCE_MILLIS = 15_000;
 const WITHOUT_SAVED_CODE = "--accept-changed-results starts with the present files instead of the saved code";
 
-/** `destiny up --watch`: brings each saved state of the service's files into force (docs/adr/code.md). */
+/**
+ * `destiny up --watch`: brings each saved state of the service's files into force
+ * (packages/runtime/README.md#saved-edits).
+ */
 export class ServiceWatch {
   readonly #cluster: LocalCluster;
   readonly #say: (line: string) => void;

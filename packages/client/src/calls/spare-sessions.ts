@@ -22,7 +22,7 @@ interface SessionSource {
 
 /**
  * Sends a late call through other coordinators too, if the call may execute twice. A lock's renewal therefore
- * depends neither on one replica nor on the long requests before that renewal (docs/adr/slow-replicas.md).
+ * depends neither on one replica nor on the long requests before that renewal (docs/design.md#slow-replicas).
  */
 export class SpareSessions {
   readonly #main: Pick<Calls, "execute">;

@@ -24,7 +24,7 @@ const CANCELLATION: TransferLimits = { timeoutMillis: 60_000 };
 
 type Execute = (operation: Uint8Array, limits: TransferLimits) => Promise<Outcome | undefined>;
 
-/** Gets ids for one caller's uploads, and cancels those that do not finish (docs/adr/attachments.md). */
+/** Gets ids for one caller's uploads, and cancels those that do not finish (docs/design.md#attachments). */
 export class UploadClaims implements Claims {
   readonly #caller: Digest;
   readonly #execute: Execute;

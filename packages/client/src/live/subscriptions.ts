@@ -16,7 +16,7 @@ const READ_DEADLINE_MILLIS = 10_000;
 export type LiveRead = (operation: Uint8Array, deadlineMillis: number) => Promise<StateAnswer>;
 
 /**
- * The live queries of one client (docs/adr/reads.md). A query's first outcome comes from a read, and
+ * The live queries of one client (docs/design.md#live-queries). A query's first outcome comes from a read, and
  * later ones from equal pushes of f + 1 replicas. Without subscribers there is no link and no timer.
  */
 export class Subscriptions {

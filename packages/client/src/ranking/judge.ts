@@ -14,7 +14,7 @@ type Verdict = "leave" | ReplicaId | null;
 /**
  * Charges the coordinator for the time by which its replies are later than the cluster's have been. Only the
  * client's own measurements count, and a coordinator's replies never raise what is expected of it outside a
- * trial (docs/adr/slow-replicas.md).
+ * trial (docs/design.md#slow-replicas).
  */
 export class Judge {
   readonly #ranking: Ranking;

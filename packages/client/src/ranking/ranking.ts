@@ -18,7 +18,7 @@ interface Standing {
 
 /**
  * What a client has measured of the replicas of one epoch, and the order in which its session and its readers
- * turn to them (docs/adr/slow-replicas.md).
+ * turn to them (docs/design.md#slow-replicas).
  */
 export class Ranking {
   readonly durations: ClientDurations;

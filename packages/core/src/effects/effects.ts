@@ -54,7 +54,7 @@ export type Effect =
   | { readonly type: "epoch"; readonly news: EpochNews }
   | { readonly type: "report"; readonly peer: ReplicaId; readonly reason: Misbehaviour };
 
-/** A step in a change of epoch on which the driver must act (docs/adr/epochs.md). */
+/** A step in a change of epoch on which the driver must act (docs/design.md#epochs). */
 export type EpochNews =
   /** A change was accepted, or the pending change is gone. */
   | { readonly type: "change"; readonly pending: ApprovedChange | null }

@@ -7,7 +7,7 @@ const STAGE_FACTOR = 4;
 
 /**
  * The time for which each stage lets its bytes wait. A stage allows more than the next one, so links stay full,
- * and the excess waits in the client, where it can still be refused (docs/adr/mesh.md).
+ * and the excess waits in the client, where it can still be refused (docs/design.md#flow-control).
  */
 export const QUEUE_MICROS: Readonly<Record<"client" | "gate" | "coordinator" | "link", Micros>> = {
   client: TARGET_MICROS * STAGE_FACTOR,

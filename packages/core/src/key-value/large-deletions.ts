@@ -9,7 +9,7 @@ import { StoreRefusal } from "./refusal.ts";
 import { StoreDraft } from "./store-draft.ts";
 
 // An operation removes what it can within the limits of one step, and at least one key, which begins its revision. It leaves the
-// other keys to later steps (docs/adr/etcd.md).
+// other keys to later steps (docs/design.md#large-deletions).
 
 /**
  * Deletes the keys of an interval, and returns their number. `reserved` changes are kept free for the

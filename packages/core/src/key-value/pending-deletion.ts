@@ -8,7 +8,7 @@ import { RecordKind, recordKey } from "./pending-writes.ts";
 
 /**
  * Keys that an operation has deleted, and that steps must still remove from the state
- * (docs/adr/etcd.md).
+ * (docs/design.md#large-deletions).
  */
 export interface PendingDeletion {
   /** The number of these keys. */

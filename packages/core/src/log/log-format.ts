@@ -1,5 +1,6 @@
-// The bytes of the log (docs/adr/store.md). A segment is a row of groups, and each group is one write and one sync:
-// salt (6 bytes), checksum (4), position (6), number of records (4), a table with 18 bytes for each record, the values.
+// The bytes of the log (packages/node/src/store/README.md#the-log). A segment is a row of groups, and each group is one
+// write and one sync: salt (6 bytes), checksum (4), position (6), number of records (4), a table with 18 bytes for each
+// record, the values.
 import type { InstanceId, SequenceNumber } from "../kernel/ids.ts";
 import { Reader } from "../wire/reader.ts";
 import { Writer } from "../wire/writer.ts";

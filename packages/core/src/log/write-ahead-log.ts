@@ -27,7 +27,7 @@ export interface WriteAheadLogOptions extends LogReaderOptions {
 }
 
 /**
- * A replica's log (docs/adr/store.md). Records are numbered from 1 by their *position*, and become
+ * A replica's log (docs/design.md#the-log). Records are numbered from 1 by their *position*, and become
  * durable in that order, in groups. The driver decides when to {@link flush}.
  */
 export class WriteAheadLog {

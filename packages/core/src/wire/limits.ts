@@ -37,7 +37,7 @@ export const LIMITS = {
   /**
    * The maximum size of an operation of the store, of its result, and of its events:
    * 1.75 MiB. An operation or a result above the usual limit needs a request of its own
-   * (docs/adr/result-budgets.md).
+   * (docs/design.md#large-results).
    */
   largeBytesMax: 1_835_008,
   /** The maximum size of a page of the state tree, which only a page with one entry can reach: 2 MiB. */

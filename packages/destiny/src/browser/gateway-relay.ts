@@ -56,7 +56,7 @@ export interface RelayEvents {
 }
 
 /**
- * A client's way to the replicas through one gateway (docs/adr/gateways.md). It is a WebSocket, which
+ * A client's way to the replicas through one gateway (docs/design.md#relays). It is a WebSocket, which
  * takes none of the six connections that a browser opens to one address. Where none opens, one response that
  * stays open brings what the replicas send, and one request after the other takes what is for them.
  */

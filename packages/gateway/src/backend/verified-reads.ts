@@ -42,7 +42,7 @@ export function replyOf({ reply, position, times }: Executed): GatewayReply {
  * read gets a linearizable answer. Only eleven results of the largest size fit into a reply, so requests are
  * packed by the size of recent results, and a query whose result did not fit is repeated. Such requests have
  * no commands, whose results would be lost. The queries of a request share its proof
- * (docs/adr/gateways.md).
+ * (docs/design.md#gateways).
  */
 export class VerifiedReads implements Reads {
   readonly tokens: WriteTokens;

@@ -13,7 +13,7 @@ export interface MemberOptions {
 
 /**
  * etcd's method `MemberList`. All gateways together are one member, which is the leader and has a URL for each
- * gateway (docs/adr/etcd.md).
+ * gateway (packages/gateway/README.md#members).
  */
 export function memberList(
   store: Pick<EtcdStore, "id" | "header">,

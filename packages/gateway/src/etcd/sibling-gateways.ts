@@ -24,8 +24,8 @@ export interface SiblingOptions {
 
 /**
  * Finds the running gateways on this machine that differ from this one only in their ports
- * (docs/adr/etcd.md). Each listens on one of a few abstract Unix sockets. Any local process can take such
- * a socket, so an answer must prove the secret.
+ * (packages/gateway/README.md#members). Each listens on one of a few abstract Unix sockets. Any local process can take
+ * such a socket, so an answer must prove the secret.
  */
 export class SiblingGateways {
   /** The sockets' names. Empty on systems other than Linux. */

@@ -1,4 +1,4 @@
-// etcd's rules for a client's certificate, where OpenSSL's differ (docs/adr/gateways.md).
+// etcd's rules for a client's certificate, where OpenSSL's differ (packages/gateway/README.md#tls).
 import "reflect-metadata"; // The certificate library looks for it while it loads.
 import { X509Certificate } from "node:crypto";
 import type { DetailedPeerCertificate, TLSSocket } from "node:tls";

@@ -35,7 +35,7 @@ type TlsLog = Pick<Logger, "info" | "warn">;
 
 /**
  * The certificate of a gateway's ports, and the authorities of its clients' certificates
- * (docs/adr/gateways.md).
+ * (packages/gateway/README.md#tls).
  */
 export class GatewayTls {
   readonly demandsCertificate: boolean;

@@ -32,7 +32,7 @@ export interface IdempotencyOptions {
 
 /**
  * Executes at most one request for each `Idempotency-Key`, and gives repeats the first answer
- * (docs/adr/repeats.md).
+ * (docs/design.md#idempotency-keys).
  */
 export class IdempotencyKeys {
   readonly #options: IdempotencyOptions & { readonly now: () => number };

@@ -1,4 +1,4 @@
-// Both ends of the connection by which an operator reads a replica's data (docs/adr/readers.md).
+// Both ends of the connection by which an operator reads a replica's data (docs/design.md#readers).
 import { once } from "node:events";
 import { rmSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";

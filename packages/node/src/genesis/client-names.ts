@@ -1,4 +1,4 @@
-// The names of clients' keys (docs/adr/admission.md).
+// The names of clients' keys (docs/design.md#client-policy).
 
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ClientNames, Genesis, GenesisClientPolicy, IssuingKeys } from "./genesis.ts";

@@ -1,4 +1,4 @@
-// The list of a cluster's keys, with their owners and their past (docs/adr/admission.md).
+// The list of a cluster's keys, with their owners and their past (docs/design.md#client-policy).
 // key-list.test.ts fails if the schema of a description has a field with keys that this list lacks.
 
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";

@@ -1,4 +1,4 @@
-// Which organisation owns which replica and key (docs/adr/admission.md).
+// Which organisation owns which replica and key (docs/design.md#client-policy).
 
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";

@@ -40,7 +40,7 @@ interface Unallowed extends FoundVersion {
 
 /**
  * Chooses and loads the program of each epoch: the epoch's own code if the user has allowed it, and otherwise
- * an allowed program that has a version of that name (docs/adr/code.md).
+ * an allowed program that has a version of that name (docs/design.md#version-files).
  */
 export class EpochPrograms {
   readonly #choice: CodeChoice;

@@ -298,7 +298,7 @@ function checkNewLevel(parameters: Parameters): void {
     throw new ConfigurationError("a new cluster cannot choose treeFrom or storageLevel: leave them out");
 }
 
-/** The default kinds of certificates for n replicas. docs/adr/signatures.md has the measurements. */
+/** The default kinds of certificates for n replicas. docs/design.md#certificates has the reasons. */
 function defaultSchemes(n: number): Record<"commits" | "replies", SchemeKeys["kind"]> {
   if (n <= LIST_REPLICAS_MAX) return { commits: "list", replies: "list" };
   return { commits: "multisig", replies: "threshold" };

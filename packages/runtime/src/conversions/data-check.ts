@@ -25,7 +25,7 @@ export interface TriedChange {
 
 /**
  * Checks in time slices whether entries, indexes and scheduled commands fit an edit or an upgrade
- * (docs/adr/conversion.md). The check stops at an unfit entry, and goes on when that entry fits.
+ * (docs/design.md#conversions). The check stops at an unfit entry, and goes on when that entry fits.
  */
 export class DataCheck {
   #scan: EntryScan | undefined;

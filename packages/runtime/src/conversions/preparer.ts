@@ -25,7 +25,7 @@ export function preparesLine(line: readonly ServiceVersion[]): boolean {
   return !line.slice(1, -1).some(hasConvert);
 }
 
-/** Runs the steps that prepare a running service's collections for the next version (docs/adr/conversion.md). */
+/** Runs the steps that prepare a running service's collections for the next version (docs/design.md#conversions). */
 export class Preparer {
   readonly #running: Service;
   #evaluated: (PreparedCode & { readonly period: string }) | undefined;

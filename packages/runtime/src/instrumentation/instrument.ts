@@ -1,5 +1,5 @@
 // Makes a script count its steps and its depth. The counts decide results, so a change of a cost needs a feature level
-// (docs/adr/metering.md).
+// (docs/design.md#metering).
 
 import type * as Acorn from "acorn";
 import { type AnyFunction, FunctionFrame } from "./function-frame.ts";

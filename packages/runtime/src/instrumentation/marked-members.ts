@@ -1,5 +1,5 @@
 // A proxy cannot tell `item.constructor` from `balances[name]`, so the compiler marks the first
-// (docs/adr/service-realm.md).
+// (docs/design.md#built-ins).
 import { INHERITED_NAMES } from "@destiny/core/service/values/inherited-members";
 import type { AnyNode } from "acorn";
 import type { Wraps } from "./wraps.ts";

@@ -45,7 +45,7 @@ export interface TraceOptions {
 
 /**
  * Loads a program in a child process, and returns all modules that Node has loaded for it, the entry first
- * (docs/adr/code.md). A version file is only read. Throws {@link ConfigurationError}.
+ * (docs/design.md#version-files). A version file is only read. Throws {@link ConfigurationError}.
  */
 export function traceProgram(file: string, options: TraceOptions = {}): ProgramModule[] {
   const path = resolve(file);

@@ -30,7 +30,7 @@ const EVALUATION_UNITS = 5_000;
 
 /**
  * Runs a service so that its modules' variables depend only on the operations since the last checkpoint. Every
- * replica executes those operations, also after a restart or a state transfer (docs/adr/service-realm.md).
+ * replica executes those operations, also after a restart or a state transfer (docs/design.md#the-realm).
  */
 export class RealmService implements Service {
   readonly id: ServiceId;

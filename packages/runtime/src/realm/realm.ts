@@ -33,7 +33,7 @@ const LIBRARY_FILE = /\/destiny\/dist\/index\.js$/;
 let insideScript: vm.Script | undefined;
 
 /**
- * A global object with deterministic built-ins, and with Destiny's code for services (docs/adr/service-realm.md).
+ * A global object with deterministic built-ins, and with Destiny's code for services (docs/design.md#the-realm).
  * Evaluations of programs take turns in it, each with the globals that it has added.
  */
 export class Realm implements ModuleRealm {

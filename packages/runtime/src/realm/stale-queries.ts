@@ -22,7 +22,7 @@ export interface QueryRun {
 
 /**
  * Finds the queries that keep data of the state in a module's variable. A repetition of such a query skips accesses, or
- * has another result (docs/adr/service-realm.md). The findings depend only on the runs that it is shown.
+ * has another result (docs/design.md#the-realm). The findings depend only on the runs that it is shown.
  */
 export class StaleQueries {
   readonly names: Set<string> = new Set();

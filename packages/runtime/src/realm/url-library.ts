@@ -1,4 +1,4 @@
-// One parser of URLs for all versions of Node: the package whatwg-url (docs/adr/node-versions.md).
+// One parser of URLs for all versions of Node: the package whatwg-url (docs/design.md#versions-of-node).
 import { readFileSync } from "node:fs";
 import type nodeUrl from "node:url";
 import vm from "node:vm";

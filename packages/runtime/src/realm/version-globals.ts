@@ -1,5 +1,5 @@
 // A version that is edited in place contains the earlier ones. Libraries keep settings in the global object, so each
-// version gets only the globals that its own modules have added (docs/adr/code.md).
+// version gets only the globals that its own modules have added (packages/runtime/README.md#version-files).
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import type { StandardSchema } from "@destiny/core/service/values/standard-schema";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";

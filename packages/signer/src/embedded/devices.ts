@@ -25,7 +25,7 @@ export interface LogGuard {
   readonly entries: readonly Uint8Array[];
 }
 
-/** What an embedded signer stores outside the log (docs/adr/store.md). */
+/** What an embedded signer stores outside the log (packages/signer/README.md). */
 export interface SignerFolder {
   /** Names the folder in errors. */
   readonly directory: string;

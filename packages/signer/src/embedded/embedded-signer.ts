@@ -31,7 +31,7 @@ export interface EmbeddedSignerOptions {
 }
 
 /**
- * A signer in the replica's process (docs/adr/store.md). Its counters become durable in the same write
+ * A signer in the replica's process (docs/design.md#the-log). Its counters become durable in the same write
  * as the records that they depend on. The node runs this class on files, and the simulator in memory.
  */
 export class EmbeddedSigner {

@@ -22,7 +22,7 @@ const READ_MILLIS = 40;
 const WRITE_MILLIS = 6_000;
 
 /**
- * Causes faults that random plans hardly ever meet, each aimed at one condition of docs/adr/reads.md.
+ * Causes faults that random plans hardly ever meet, each aimed at one condition of docs/design.md#reads.
  * Each has its own reader, because a client that was deceived orders its next reads.
  */
 export class DirectedFaults {

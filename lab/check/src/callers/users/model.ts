@@ -20,7 +20,7 @@ interface Version {
 }
 
 /**
- * S24: which key acts for whom, restated from docs/adr/admission.md. The model gets the requests in the
+ * S24: which key acts for whom, restated from docs/design.md#users. The model gets the requests in the
  * order in which they end, so each command and each operation on users must have a request of its own.
  */
 export class UserModel {

@@ -14,7 +14,7 @@ interface ModelClient {
 }
 
 /**
- * The client table, restated from docs/adr/client-sessions.md. An identity's floor
+ * The client table, restated from docs/design.md#eviction. An identity's floor
  * takes one record.
  */
 export class ModelClients {

@@ -22,7 +22,7 @@ export interface ModelEpochOptions {
   readonly tally: Tally;
 }
 
-/** Which changes one epoch accepts, and where the epoch ends, restated from docs/adr/epochs.md. */
+/** Which changes one epoch accepts, and where the epoch ends, restated from docs/design.md#epochs. */
 export class ModelEpoch {
   readonly slotsBefore: SequenceNumber;
   /** The keys whose requests and assignments do not execute. */

@@ -66,7 +66,7 @@ export interface ModelTimeOptions {
 }
 
 /**
- * When each operation runs and which time it sees, restated from docs/adr/agreed-time.md.
+ * When each operation runs and which time it sees, restated from docs/design.md#the-agreed-time.
  * Of the limits on what may wait, plans reach only `pipeline`.
  */
 export class ModelTime {
@@ -90,7 +90,7 @@ export class ModelTime {
   round = 1;
   #elapsed = 0;
   #offset = 0;
-  /** The elapsed time without outages, and the sum of what was left out (docs/adr/etcd.md). */
+  /** The elapsed time without outages, and the sum of what was left out (docs/design.md#leases). */
   #leaseTime = 0;
   #paused = 0;
   /** The lease time from which the interval to the next round counts, and before which that round is not late. */
@@ -101,7 +101,7 @@ export class ModelTime {
   #hasTime = false;
   /** Whether a batch has run scheduled commands, so that a round must follow. */
   #owesRound = false;
-  /** Whether the move of the data after a raise needs rounds (docs/adr/state.md). */
+  /** Whether the move of the data after a raise needs rounds (packages/core/src/state-tree/README.md). */
   #isMoving = false;
   readonly #store: ModelStore;
   #options: ModelTimeOptions;

@@ -8,7 +8,7 @@ const ALONE_ROUNDS = 4;
 const ALONE_DIVISOR = 3;
 
 /**
- * The debts and turns of identities, restated from docs/adr/work-limits.md. No
+ * The debts and turns of identities, restated from docs/design.md#work-limits. No
  * operation of a plan takes a whole turn, and only requests of thousands of commands use one up.
  */
 export class ModelTurns {

@@ -1,7 +1,7 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const TIME = "docs/adr/agreed-time.md";
-const READS = "docs/adr/reads.md";
+const TIME = "docs/design.md#the-agreed-time";
+const READS = "docs/design.md#reads";
 const STORE = "docs/key-value.md";
 const AGREED_TIME = "packages/core/src/replica/execution/time/agreed-time.ts";
 const BATCH_CLOCK = "packages/core/src/replica/execution/time/batch-clock.ts";
@@ -23,7 +23,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "applications-turn-endless": {
     title: "runs a request of thousands of commands in one entry, although its identity has used up its turn",
-    source: "docs/adr/work-limits.md",
+    source: "docs/design.md#work-limits",
     file: "packages/core/src/replica/execution/operation-runner.ts",
     find: 'if (work.units >= workMax) return "turn";',
     test: [
@@ -134,7 +134,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "applications-old-revision-shows-newest": {
     title: "answers a read at an old etcd revision with the newest keys",
-    source: "docs/adr/etcd.md",
+    source: "docs/design.md#the-key-value-store",
     file: "packages/core/src/key-value/key-reader.ts",
     find: "if (revision === history.revision) return",
     replace: "if (revision <= history.revision) return",

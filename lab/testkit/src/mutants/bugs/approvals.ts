@@ -8,7 +8,7 @@ const CHECK_GENESIS = "packages/node/src/genesis/check-genesis.ts";
 const SUBSYSTEMS = "packages/node/src/host/setup/subsystems.ts";
 const RULES = "packages/node/src/host/signer/signer-admission.test.ts";
 const INTRUDER = "lab/check/src/byzantine/intruder.slow.test.ts";
-const source = "adr/signer.md";
+const source = "docs/design.md#readmission";
 
 /** A bug in which the digest that administrators sign leaves out one field. */
 function leavesOut(field: string, find: string) {

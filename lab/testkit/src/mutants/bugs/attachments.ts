@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/attachments.md";
+const source = "docs/design.md#attachments";
 const REPLICA = "packages/core/src/replica";
 const TABLE = `${REPLICA}/state/attachments/attachment-table.ts`;
 const KEEPER = `${REPLICA}/attachments/attachment-keeper.ts`;

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const SIMULATED = { source: "docs/adr/scheduled-work.md", callers: true, background: true };
+const SIMULATED = { source: "docs/design.md#scheduled-work", callers: true, background: true };
 const WALKS = "packages/core/src/service/collections/jobs/walks.ts";
 const EXECUTION = "packages/core/src/replica/execution";
 const ACKNOWLEDGING = "packages/core/src/replica/execution/invocation/message-operations.ts";

@@ -1,7 +1,7 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const ETCD = "docs/adr/etcd.md";
-const READS = "docs/adr/reads.md";
+const ETCD = "docs/design.md#the-key-value-store";
+const READS = "docs/design.md#reads";
 const READ_CHANGES = "packages/client/src/events/read-changes.ts";
 const PUT_BATCHER = "packages/gateway/src/etcd/put-batcher.ts";
 const RANGE_TESTS = "packages/gateway/src/etcd/range-pages.slow.test.ts";
@@ -11,7 +11,7 @@ const VERIFIED_READS = "packages/gateway/src/backend/verified-reads.ts";
 export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "callers-joins-running-read": {
     title: "gives a read the answer of an equal read that was sent before it began",
-    source: "docs/adr/gateways.md",
+    source: "docs/design.md#gateways",
     file: VERIFIED_READS,
     find: 'return this.#read(operation, { deadlineMillis, lane: "reads", pack: this.#pack, mayBeUnanimous });',
     replace: `const name = operation.join();
@@ -21,7 +21,7 @@ export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "callers-merges-other-reads": {
     title: "takes queries of the same length for equal",
-    source: "docs/adr/gateways.md",
+    source: "docs/design.md#gateways",
     file: VERIFIED_READS,
     find: "Reflect.apply(String.fromCharCode, null, query)",
     replace: "String(query.length)",
@@ -66,7 +66,7 @@ export const CALLER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "callers-queries-overtake": {
     title: "sends a connection's queries in the lane of reads, apart from its commands",
-    source: "docs/adr/client-sessions.md",
+    source: "docs/design.md#clients",
     file: "packages/client/src/calls/calls.ts",
     find: 'lane = "commands" }',
     replace: 'lane = operation[0] === 1 ? "reads" : "commands" }',

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const SOURCE = "docs/adr/admission.md";
+const SOURCE = "docs/design.md#client-policy";
 const TESTS = "lab/testkit/src/epochs/client-changes.test.ts";
 const FOLLOWING = "packages/client/src/epochs/following.slow.test.ts";
 const RUNNER = "packages/core/src/replica/execution/request-runner.ts";

@@ -2,7 +2,7 @@ import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const ORDER_TEST = "lab/testkit/src/faults/call-order.slow.test.ts";
 
-const SESSIONS = { source: "docs/adr/client-sessions.md", connections: true } as const;
+const SESSIONS = { source: "docs/design.md#clients", connections: true } as const;
 const OWN_ANSWER = { ...SESSIONS, oracle: "S21 own answer" } as const;
 
 /** Bugs that change the order of a client's calls, or give a client an answer that is old or belongs to another request. */
@@ -44,7 +44,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "client-names-no-predecessor": {
     title: "names no predecessor, so a later request overtakes a lost one",
-    source: "docs/adr/client-sessions.md",
+    source: "docs/design.md#clients",
     file: "packages/client/src/session/sending/submissions.ts",
     find: "return newest === 0",
     replace: "return newest >= 0",
@@ -52,7 +52,7 @@ export const CLIENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "client-bundles-out-of-order": {
     title: "puts a connection's calls into a request in reverse order",
-    source: "docs/adr/waiting-clients.md",
+    source: "docs/design.md#admission-control",
     file: "packages/client/src/session/queue/next-bundle.ts",
     find: "bundle.push(each);",
     replace: "bundle.unshift(each);",

@@ -6,7 +6,7 @@ const test = [
   `level ${NEWEST_FEATURE_LEVEL}, seed`,
 ] as const;
 const QUOTA = {
-  source: "docs/adr/quota.md",
+  source: "docs/design.md#the-quota",
   file: "packages/core/src/replica/state/quota/state-quota.ts",
   test,
 };

@@ -4,7 +4,7 @@ const SIGNER = "packages/signer/src/embedded/embedded-signer.ts";
 const SUBSYSTEM = "packages/node/src/host/signer/embedded-subsystem.ts";
 const FOLDER = "packages/node/src/host/signer/embedded-folder.ts";
 const TEST = "packages/node/src/host/signer/embedded-signer.slow.test.ts";
-const source = "adr/store.md";
+const source = "docs/design.md#the-log";
 
 /** How an embedded signer keeps its counters through crashes, old copies and lost data. */
 export const EMBEDDED_SIGNER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const SOURCE = "docs/adr/epochs.md";
+const SOURCE = "docs/design.md#epochs";
 const EPOCH_STATE = "packages/core/src/replica/state/members/epoch-state.ts";
 const LIES = "lab/testkit/src/epochs/lies.slow.test.ts";
 const STEPS = "packages/core/src/replica/machine/machine-steps.ts";

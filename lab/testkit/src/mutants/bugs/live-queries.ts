@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const LIVE = "docs/adr/reads.md";
+const LIVE = "docs/design.md#live-queries";
 const SUBSCRIPTION = "packages/client/src/live/subscription.ts";
 const SUBSCRIPTION_TESTS = "packages/client/src/live/subscription.test.ts";
 const QUERY_HINTS = "packages/client/src/live/query-hints.ts";

@@ -6,7 +6,7 @@ const INDEX = "packages/core/src/log/log-index.ts";
 const RECOVERY = "packages/core/src/log/recovery.ts";
 const COUNTERS = "packages/signer/src/counters/logged-counters.ts";
 const MODEL_TEST = "lab/simulator/src/disk/log-model.slow.test.ts";
-const source = "docs/adr/store.md";
+const source = "docs/design.md#the-log";
 
 /** The held effects, the log, its recovery and the counters in it: the code that node and simulator share. */
 export const LOG_BUGS: readonly PlantedBug[] = plant("destiny", 3, {

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const SOURCE = "docs/adr/reads.md";
+const SOURCE = "docs/design.md#signs-of-life";
 const CONFIRMATIONS = "packages/core/src/replica/peers/confirmations.ts";
 const SIMULATIONS = "lab/check/src/callers/live/lost-quorum.slow.test.ts";
 

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/scheduled-work.md";
+const source = "docs/design.md#outgoing-calls";
 const INVOCATION = "packages/core/src/replica/execution/invocation";
 const DELIVERY = "packages/gateway/src/delivery";
 const IN_STATE = "lab/testkit/src/time/messages.test.ts";

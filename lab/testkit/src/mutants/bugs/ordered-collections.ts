@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/state.md";
+const source = "docs/design.md#the-state-tree";
 const TREE = "packages/core/src/state-tree";
 const COLLECTIONS = "packages/core/src/service/collections";
 const QUOTA = "packages/core/src/replica/state/quota";

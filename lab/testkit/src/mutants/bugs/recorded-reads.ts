@@ -4,7 +4,7 @@ const SERVICE = "packages/core/src/service";
 const TESTS = "lab/testkit/src/shared-results";
 
 const drawn = (name: string) => ({
-  source: "docs/adr/reads.md",
+  source: "docs/design.md#live-queries",
   test: [`${TESTS}/drawn-programs.slow.test.ts`, name] as const,
 });
 const PLAIN = drawn("a plain state gives no old result");
@@ -28,7 +28,7 @@ export const RECORDED_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "recorded-whole-is-shallow": {
     title: "does not tell the reader of a whole object of a change further inside",
-    source: "docs/adr/reads.md",
+    source: "docs/design.md#live-queries",
     test: [`${TESTS}/recorded-reads.test.ts`, "an accessor that takes a stored object"],
     file: `${SERVICE}/plain-state/draft.ts`,
     find: "draft = draft.parent) {",

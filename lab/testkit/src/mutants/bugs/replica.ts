@@ -154,7 +154,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "flow-control-absent": {
     title: "ignores the measurements of links, and sends all messages through one queue",
-    source: "docs/adr/mesh.md",
+    source: "docs/design.md#links",
     file: "packages/core/src/replica/replica.ts",
     find: "constructor(options: ReplicaOptions) {",
     replace: "constructor({ links: _, ...options }: ReplicaOptions) {",

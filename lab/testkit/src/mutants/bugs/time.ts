@@ -5,8 +5,8 @@ const AGREEMENT = "packages/core/src/replica/execution/time/agreement.ts";
 const CLOCK_READER = "packages/core/src/replica/clock/clock-reader.ts";
 const LOCAL_CLOCK = "packages/core/src/replica/execution/time/local-clock.ts";
 const LEASES = "lab/testkit/src/time/leases.test.ts";
-const READS = "docs/adr/reads.md";
-const SOURCE = "docs/adr/agreed-time.md";
+const READS = "docs/design.md#reads";
+const SOURCE = "docs/design.md#the-agreed-time";
 const CLUSTERS = "lab/testkit/src/time/agreed-time.slow.test.ts";
 const EXECUTION = "lab/testkit/src/time/execution.test.ts";
 const SCHEDULED_WORK = "lab/testkit/src/time/scheduled-work.test.ts";
@@ -55,14 +55,14 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "scheduled-work-unbounded": {
     title: "counts no work of scheduled commands: one account's flood stops all calls",
-    source: "docs/adr/scheduled-work.md",
+    source: "docs/design.md#scheduled-work",
     file: "packages/core/src/replica/execution/run-scheduled.ts",
     find: "budgets?.spend(place, units - before);",
     test: [SCHEDULED_WORK, "another account waits for one budget"],
   },
   "call-overtakes-own-deadline": {
     title: "runs a call before its account's due commands: a flood postpones the own deadline",
-    source: "docs/adr/scheduled-work.md",
+    source: "docs/design.md#scheduled-work",
     file: "packages/core/src/replica/execution/request-runner.ts",
     find: "time.commands.isBehind(caller, firstTime || time.now)",
     replace: "false",

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/reads.md";
+const source = "docs/design.md#reads";
 const VERIFY = "packages/client/src/proofs/verify-vouches.ts";
 const VERIFY_TESTS = "packages/client/src/proofs/verify-vouches.test.ts";
 const SIGNATURES = "packages/client/src/proofs/vouch-signatures.ts";

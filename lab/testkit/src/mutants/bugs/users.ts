@@ -1,6 +1,6 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
-const source = "docs/adr/admission.md";
+const source = "docs/design.md#users";
 const REPLICA = "packages/core/src/replica";
 const RUNNER = `${REPLICA}/state/users/user-runner.ts`;
 const TABLE = `${REPLICA}/state/users/user-table.ts`;

@@ -1,4 +1,4 @@
-// docs/adr/repeats.md explains why each row executes once.
+// packages/cli/src/import/README.md explains why each row executes once.
 import { OperationFailedError, resultOf } from "@destiny/client/calls/operation-result";
 import { tagOfVersion } from "@destiny/core/service/interface/version-tag";
 import { readFailure } from "@destiny/core/service/values/failure-details";

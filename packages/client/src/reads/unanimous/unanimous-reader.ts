@@ -32,7 +32,7 @@ interface SentBundle extends ReadBundle {
 
 /**
  * Answers queries without a slot where all members vouch for the result, and passes the others to the client's
- * queue (docs/adr/reads.md). On an ordered connection, reads are sent only while that queue is empty,
+ * queue (docs/design.md#reads). On an ordered connection, reads are sent only while that queue is empty,
  * end in the order of their calls, and move to the queue together and before any later call.
  */
 export class UnanimousReader {

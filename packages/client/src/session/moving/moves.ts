@@ -24,7 +24,7 @@ interface MoveParts extends SessionParts {
 }
 
 /**
- * The rule for leaving a coordinator (docs/adr/waiting-clients.md). A client whose coordinator is gone looks for
+ * The rule for leaving a coordinator (docs/design.md#admission-control). A client whose coordinator is gone looks for
  * another one at once, and one whose call waits does so for a token. It dials one candidate, and moves when that
  * candidate's gate has given it a place. Where clients cannot choose, it turns to all replicas instead.
  */

@@ -17,7 +17,7 @@ const CLOSED_MESSAGE = "the client is closed";
 
 /**
  * Holds a client's unsettled calls with their deadlines. The calls wait in lanes, and a session takes a bundle
- * when it has room: urgent commands first, then from each lane in turn (docs/adr/waiting-clients.md).
+ * when it has room: urgent commands first, then from each lane in turn (docs/design.md#admission-control).
  */
 export class CallQueue {
   readonly takers: Takers = new Takers();

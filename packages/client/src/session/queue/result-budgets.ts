@@ -12,7 +12,7 @@ const MARGIN = { factor: 1.25, bytes: 32_768 };
  */
 const BUDGETS_BYTES_MAX = CLIENT_BYTES_MAX - LIMITS.resultBytesMax - 65_536;
 
-/** Gives budgets to the bundles of a lane, and tracks those in flight (docs/adr/result-budgets.md). */
+/** Gives budgets to the bundles of a lane, and tracks those in flight (docs/design.md#large-results). */
 export class ResultBudgets {
   readonly #results: ResultWindow;
   /** The budgets in flight, oldest first, each with `#sentBytes` from before it was sent. */

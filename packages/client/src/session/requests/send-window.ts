@@ -19,7 +19,7 @@ interface Answered {
 /**
  * Measures a connection's replies, and limits its bytes in flight to what the cluster serves during twice the
  * least latency and its {@link QUEUE_MICROS}. The rest waits in the client, where it can still be refused as not
- * executed (docs/adr/waiting-clients.md).
+ * executed (docs/design.md#admission-control).
  */
 export class SendWindow extends StageWindow {
   /** The size at which a bundle is full. */

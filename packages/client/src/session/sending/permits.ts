@@ -20,7 +20,7 @@ interface Ask {
 
 /**
  * Asks for a place at the coordinator's gate before a request is signed, unless a standing permit covers the request.
- * Calls that wait for half of their time fail unsigned (docs/adr/waiting-clients.md).
+ * Calls that wait for half of their time fail unsigned (docs/design.md#admission-control).
  */
 export class Permits {
   /** The size of the request that waits for a permit; 0 if none does. */

@@ -28,7 +28,7 @@ type Options = Pick<SessionOptions, "pipeline" | "distantPipeline" | "epoch">;
  *
  * This class keeps the order of execution. Submissions get their timestamps in the order of arrival, and
  * replicas never execute a timestamp below one that has executed. Each request also names the previous one
- * in flight, so that replicas skip none (docs/adr/client-sessions.md).
+ * in flight, so that replicas skip none (docs/design.md#the-order-of-calls).
  */
 export class Submissions implements Taker {
   session: Taker["session"];

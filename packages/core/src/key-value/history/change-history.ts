@@ -16,7 +16,7 @@ import type { PastChange } from "./history-records.ts";
 const TRIM_WORK = { base: 5_000, creditMax: 100_000 } as const;
 
 /**
- * The changes of the store, each with what it has replaced (docs/adr/etcd.md). The store keeps this
+ * The changes of the store, each with what it has replaced (docs/design.md#revisions). The store keeps this
  * history from the first request of etcd's API on. An etcd revision counts the operations that have changed
  * keys, while the store's own revision counts changes.
  */

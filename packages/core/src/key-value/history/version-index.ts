@@ -25,7 +25,7 @@ export interface IndexedKey {
 
 /**
  * Some of the history's changes in the order of their keys, and for each key in the order of time
- * (docs/adr/etcd.md).
+ * (docs/design.md#revisions).
  */
 export class VersionIndex {
   readonly #tree: OrderedMap;

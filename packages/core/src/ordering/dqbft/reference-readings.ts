@@ -8,7 +8,7 @@ import type { Headers } from "./headers.ts";
 
 /**
  * The O-primary's readings of its clock for batches that have only their coordinator's
- * (docs/adr/agreed-time.md). A reference waits only for this replica's own signature, so no peer can make a
+ * (docs/design.md#the-agreed-time). A reference waits only for this replica's own signature, so no peer can make a
  * correct O-primary seem slow.
  */
 export class ReferenceReadings {

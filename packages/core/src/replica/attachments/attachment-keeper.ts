@@ -15,7 +15,7 @@ const REPORT_MILLIS = { least: 1_000, most: 8_000 } as const;
 /**
  * Makes a replica's disk match the table of attachments, by following the table's journal. It deletes only
  * what the table calls erased or expired. These states are final, so a table that lags deletes nothing that
- * is needed (docs/adr/attachments.md).
+ * is needed (docs/design.md#attachments).
  */
 export class AttachmentKeeper {
   readonly #devices: KeeperDevices;

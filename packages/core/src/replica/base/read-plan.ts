@@ -20,7 +20,7 @@ export type ReadReason = ReadPlan["reason"];
 
 /**
  * The past is certified, the present asks all members, and a read that meets an obstacle is ordered
- * (docs/adr/reads.md). A client or a replica passes the reasons that it can see.
+ * (docs/design.md#reads). A client or a replica passes the reasons that it can see.
  */
 export function planRead(holds: { readonly [Reason in ReadReason]?: boolean }): ReadPlan {
   for (const plan of PLANS) if (holds[plan.reason] === true) return plan;

@@ -62,7 +62,7 @@ export class CheckpointWork {
     return this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN;
   }
 
-  /** Notes a client's request, which holds until the next checkpoint (docs/adr/state.md). */
+  /** Notes a client's request, which holds until the next checkpoint (docs/design.md#checkpoints). */
   request(): void {
     this.#isRequested = true;
   }

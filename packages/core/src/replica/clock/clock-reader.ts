@@ -101,7 +101,7 @@ export interface TimeStatus {
 
 /**
  * Submits readings of this replica's clock while requests, scheduled commands or background steps wait for a
- * round (docs/adr/agreed-time.md).
+ * round (docs/design.md#the-agreed-time).
  */
 export class ClockReader {
   readonly witness: ClockWitness;

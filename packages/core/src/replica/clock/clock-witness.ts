@@ -20,7 +20,7 @@ interface ClockWitnessOptions {
   readonly time: AgreedTime;
 }
 
-/** Signs readings of this replica's clock for batches (docs/adr/agreed-time.md). */
+/** Signs readings of this replica's clock for batches (docs/design.md#the-agreed-time). */
 export class ClockWitness {
   readonly #options: ClockWitnessOptions;
   readonly #read: () => CountedReading | null;

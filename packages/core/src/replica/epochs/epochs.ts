@@ -39,7 +39,7 @@ export interface EpochStatus {
 }
 
 /**
- * A member's part in a change of epoch (docs/adr/epochs.md). The driver is told of a pending change, checks
+ * A member's part in a change of epoch (docs/design.md#epochs). The driver is told of a pending change, checks
  * the description, and passes a signed `Ready` to {@link sayReady}. The last `Ready` in the order ends the
  * epoch, and `EpochEnd` certifies the handover. Guests are peers with ids from n on. A guest that the pending
  * change adds may fetch the state. A former member gets no state.

@@ -51,7 +51,7 @@ export interface JobRunnerOptions {
 }
 
 /**
- * Runs jobs as commands, each of which visits many entries (docs/adr/scheduled-work.md). A command that fails is undone
+ * Runs jobs as commands, each of which visits many entries (docs/design.md#jobs). A command that fails is undone
  * like any other, and runs again with fewer entries. An entry is blamed only if it has failed as the first of a command.
  */
 export class JobRunner {

@@ -78,7 +78,7 @@ const OVERLOADED_OUTCOME = encodeOutcome({ ok: false, code: OutcomeCode.Overload
 
 /**
  * Runs requests, and defers those that need the agreed time or have used their turn
- * (docs/adr/work-limits.md). The tasks of `round-tasks.ts` continue them.
+ * (docs/design.md#work-limits). The tasks of `round-tasks.ts` continue them.
  */
 export class RequestRunner {
   /** The whole units of work that were charged to identities since the start. */
@@ -288,7 +288,7 @@ export class RequestRunner {
 
   /**
    * Runs the operations that have no result yet, and returns those beyond a budget to the client
-   * (docs/adr/result-budgets.md). Returns null if all have a result.
+   * (docs/design.md#large-results). Returns null if all have a result.
    */
   #runOperations(running: RunningRequest, entry: RunningEntry, time: TimeAnswer): Awaited | null {
     const { request, results } = running;

@@ -1,6 +1,6 @@
 // A cluster that is made from an export does not know which numbers the lost cluster gave out after the
 // export, nor those of another cluster that was made from the same export. The new cluster therefore takes
-// its first number from the time of the restore (docs/adr/state.md).
+// its first number from the time of the restore (docs/design.md#restores).
 
 /** The range of the time of a restore, in milliseconds since 1970: from 2021 to 2087. */
 export const RESTORE_TIME = { min: 1_609_459_200_000, max: 3_692_217_600_000 } as const;

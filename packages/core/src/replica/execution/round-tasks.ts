@@ -90,8 +90,8 @@ function uploadExpiry({ attachments, time }: TaskParts): RoundTask<unknown> {
 }
 
 /**
- * Moves the entries that feature level 9 has stored into the tree of level 10 (docs/adr/state.md), and then the
- * store's index (docs/adr/etcd.md).
+ * Moves the entries that feature level 9 has stored into the tree of level 10 (packages/core/src/state-tree/README.md),
+ * and then the store's index (packages/core/src/key-value/README.md).
  */
 function dataMove({ epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
   const pending = () => (epoch.hasEnded ? null : (quota.sizes.move ?? quota.sizes.oldRecords()));
@@ -108,7 +108,7 @@ function dataMove({ epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
   };
 }
 
-/** Converts and indexes the entries of collections (docs/adr/conversion.md). */
+/** Converts and indexes the entries of collections (docs/design.md#conversions). */
 function conversions({ service, epoch, quota, onStep }: TaskParts): RoundTask<unknown> {
   // After the end of an epoch, the service's state may be that of the next version.
   const hasWork = (): boolean => !epoch.hasEnded && service.state.background?.isPending() === true;

@@ -73,7 +73,7 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
 /**
  * Runs the due commands of the common order, up to the limits of a round. Returns their number. A queue that has
  * used up its budget needs turns of its account, and leaves that order if it would make another account wait
- * for a turn (docs/adr/scheduled-work.md).
+ * for a turn (docs/design.md#scheduled-work).
  */
 export function runDueCommands(parts: ScheduledParts, delivery: Delivery): number {
   const { commands, deferred } = parts.time;

@@ -32,7 +32,7 @@ interface NoticeParts {
   readonly window: ProposalWindow | undefined;
 }
 
-/** Tells clients about this replica's queue, and answers their inquiries (docs/adr/waiting-clients.md). */
+/** Tells clients about this replica's queue, and answers their inquiries (docs/design.md#admission-control). */
 export class ClientNotices {
   readonly #parts: NoticeParts;
   /** The clients that were told of a long queue in this status period. */

@@ -7,7 +7,7 @@ import type { RequestQueue } from "./request-queue.ts";
 /**
  * A replica holds a request only if the request's predecessor is ordered or held too. Otherwise a client
  * could make its coordinator propose a request for ever, and make other replicas suspect that coordinator
- * (docs/adr/client-sessions.md).
+ * (docs/design.md#the-order-of-calls).
  */
 export class Predecessors {
   readonly #options: RequestParts;

@@ -47,7 +47,7 @@ interface WaitingBatch {
 
 /**
  * Holds a batch that will probably need the time until f + 1 replicas have read their clocks for it
- * (docs/adr/agreed-time.md). Later batches wait behind it, so that a client's requests stay in order.
+ * (docs/design.md#the-agreed-time). Later batches wait behind it, so that a client's requests stay in order.
  */
 export class TimedBatches {
   readonly waiting: WaitingBatch[] = [];

@@ -85,7 +85,7 @@ export function holdsState(
 }
 
 /**
- * Fetches and serves certified states, but neither votes nor executes (docs/adr/epochs.md). In every status
+ * Fetches and serves certified states, but neither votes nor executes (docs/design.md#epochs). In every status
  * period the learner asks the members for their newest stable checkpoint. Until the epoch has a stable
  * checkpoint, the learner fetches the state with which the epoch began.
  */

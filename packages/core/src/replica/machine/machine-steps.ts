@@ -5,7 +5,7 @@ import type { LearnerRole } from "./learner.ts";
 import type { DiskPorts, MachinePorts, Role, RunPorts, RunStart } from "./machine-ports.ts";
 
 /**
- * Takes a machine from one epoch to the next (docs/adr/epochs.md, steps 6 and 7), in the node and in the
+ * Takes a machine from one epoch to the next (docs/design.md#epochs, steps 6 and 7), in the node and in the
  * campaigns. The class keeps no state, and every step can be repeated. So a start of the process completes
  * whatever a crash has interrupted.
  */

@@ -101,7 +101,7 @@ interface ActiveSession {
 
 /**
  * While links limit this replica, advises its clients where to go so that all coordinators have equal loads
- * (docs/adr/batching.md). Every replica sees the load of every session in the executed order, so the replicas
+ * (docs/design.md#batching). Every replica sees the load of every session in the executed order, so the replicas
  * exchange no messages for this.
  */
 export class ClientBalancer {

@@ -5,9 +5,9 @@ import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 const CONFIRMING_PERIODS = 4;
 
 /**
- * Tells whether a quorum confirms that this replica is current (docs/adr/reads.md). A peer confirms that if one of
- * its recent statuses names no slot that this replica lacks. An older status counts as well as the newest, because
- * under load the newest is always a little ahead.
+ * Tells whether a quorum confirms that this replica is current (docs/design.md#signs-of-life). A peer confirms that if
+ * one of its recent statuses names no slot that this replica lacks. An older status counts as well as the newest,
+ * because under load the newest is always a little ahead.
  */
 export class Confirmations {
   readonly #peersNeeded: number;

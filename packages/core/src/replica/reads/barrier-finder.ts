@@ -34,7 +34,7 @@ interface Search {
 }
 
 /**
- * Finds barriers by a poll or by an ordered operation, whichever is faster (docs/adr/reads.md). At
+ * Finds barriers by a poll or by an ordered operation, whichever is faster (docs/design.md#reads). At
  * first both start together. If the poll wins, later polls run alone for as long as that operation took. A
  * poll that needs longer gets an operation beside it, and from then on both start together again. A faulty
  * member can therefore delay a read by no more than the duration of one ordered barrier.

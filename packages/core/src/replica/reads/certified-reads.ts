@@ -28,7 +28,7 @@ export interface CertifiedReadsOptions extends PagesAheadOptions, Callers {
 
 /**
  * Answers clients' reads with a certificate of f + 1 replicas and without a slot
- * (docs/adr/reads.md). `WaitingReads` turns requests into questions, `ReadCollector` has the
+ * (docs/design.md#certified-reads). `WaitingReads` turns requests into questions, `ReadCollector` has the
  * answers certified, and `ReadSigner` signs for the collectors of the peers. Without readers there is no
  * timer and no message.
  */

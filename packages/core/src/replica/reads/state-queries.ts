@@ -81,7 +81,7 @@ export interface StateQueriesOptions extends Callers, Omit<OperationRunnerOption
 
 /**
  * Answers queries from the replica's state, without a slot, a signature or a kept reply
- * (docs/adr/reads.md). The caller limits the number of waiting queries.
+ * (docs/design.md#reads). The caller limits the number of waiting queries.
  */
 export class StateQueries {
   /** Undefined if every read of the present needs a slot. */

@@ -67,7 +67,7 @@ interface PendingRead extends StateQuery {
 }
 
 /**
- * The reads of a gateway (docs/adr/reads.md). A linearizable read waits for a barrier, and then for
+ * The reads of a gateway (docs/design.md#reads). A linearizable read waits for a barrier, and then for
  * the replica to execute that barrier. A local read waits only for the position in its token. The reads
  * outlast the replica of an epoch.
  */

@@ -52,7 +52,7 @@ interface OpenEntry {
 }
 
 /**
- * Compares this replica's results with those of its peers (docs/adr/service-realm.md). Throws {@link
+ * Compares this replica's results with those of its peers (docs/design.md#disagreement). Throws {@link
  * Disagreement} when f + 1 peers have the same other results for an entry, because one of them is correct.
  */
 export class ResultComparison {

@@ -13,7 +13,7 @@ import type { Storage, Table } from "./table.ts";
 /**
  * One step of the background work: brings outdated entries of one collection up to date, or else checks the indexes
  * that an upgrade has kept, or else deletes a part of a dropped index, or else rewrites rows of feature level 9. The step is bounded by counts and bytes, so
- * every replica does the same (docs/adr/conversion.md).
+ * every replica does the same (docs/design.md#conversions).
  */
 export class BackgroundStep {
   readonly #storage: Storage;

@@ -1,5 +1,5 @@
-// The `next` of a page (docs/adr/gateways.md). That of an index is "c", a checksum, a dot and the last
-// row. That of a collection is the last key. A row never begins with "c".
+// The `next` of a page (packages/core/src/service/collections/README.md#cursors). That of an index is "c", a checksum,
+// a dot and the last row. That of a collection is the last key. A row never begins with "c".
 
 import type { Range } from "../interface/collection-types.ts";
 import { isRow } from "./index-key.ts";

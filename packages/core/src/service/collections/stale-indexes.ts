@@ -1,5 +1,5 @@
 // An index is stale if its key function gives some entry another key than the one that is stored with the
-// entry (docs/adr/conversion.md).
+// entry (docs/design.md#conversions).
 
 import { functionGuard } from "../values/function-guard.ts";
 import type { Catalog } from "./catalog.ts";

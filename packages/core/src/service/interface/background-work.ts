@@ -53,7 +53,7 @@ export interface IndexCheck {
 
 /**
  * The work that a state does between commands: it converts entries, and builds and deletes indexes
- * (docs/adr/conversion.md).
+ * (docs/design.md#conversions).
  */
 export interface BackgroundWork {
   /** Whether {@link step} has work. The answer depends only on the replicated state. */

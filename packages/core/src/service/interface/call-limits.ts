@@ -8,7 +8,7 @@ export interface ServiceLimits {
   readonly work?: number;
 }
 
-/** The limits of one call. They decide results, so a change needs new rules (docs/adr/metering.md). */
+/** The limits of one call. They decide results, so a change needs new rules (docs/design.md#metering). */
 export interface CallLimits {
   readonly workMax: number;
   /** The least room for work that is charged by sizes, in addition to `workMax`. */

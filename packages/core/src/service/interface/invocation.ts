@@ -131,7 +131,7 @@ export interface Invocation {
   seed(): Digest;
   /**
    * The agreed time, in milliseconds since 1970; for the key-value store the elapsed time
-   * (docs/adr/agreed-time.md). Throws {@link TimeNeeded} if the replicas must first agree on a time. The
+   * (docs/design.md#the-agreed-time). Throws {@link TimeNeeded} if the replicas must first agree on a time. The
    * service must then leave its state unchanged and let the error pass, and the replica runs the operation
    * again later.
    */

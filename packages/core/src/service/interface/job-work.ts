@@ -1,4 +1,4 @@
-// What a replica knows of a service's jobs (docs/adr/scheduled-work.md). A job's records lie in the service's state, and
+// What a replica knows of a service's jobs (docs/design.md#jobs). A job's records lie in the service's state, and
 // its functions run in ordinary commands, which the replica makes.
 import type { Digest } from "../../kernel/ids.ts";
 import type { User } from "../../wire/clients/user-id.ts";

@@ -1,5 +1,5 @@
 // Before the switch to another version, replicas build its indexes and sums beside the running version's
-// (docs/adr/conversion.md).
+// (docs/design.md#conversions).
 import type { KeyType } from "./collection-types.ts";
 
 /** A conversion that a stored entry still needs, as the catalog lists it. */

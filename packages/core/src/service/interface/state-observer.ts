@@ -12,7 +12,7 @@ export interface KeyRange {
  * although it is undone. Only some replicas have an observer, so it must not affect the service.
  *
  * The code that holds data reports its reads: what an accessor reaches counts as read whole, unless that
- * accessor records less (docs/adr/reads.md).
+ * accessor records less (docs/design.md#live-queries).
  */
 export interface StateObserver {
   read(name: string): void;

@@ -2,7 +2,8 @@ import { unlessMalformed } from "../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8 } from "../../wire/utf8.ts";
 
 // A version tag names the version of the service for which a call, a result, an event or a scheduled command was
-// encoded. The tag is white space after the JSON, so a parser of JSON ignores it (docs/adr/code.md).
+// encoded. The tag is white space after the JSON, so a parser of JSON ignores it
+// (docs/design.md#the-version-of-a-call).
 
 /** The four characters of white space that JSON allows. Each stands for two bits of the version's UTF-8. */
 const DIGITS: readonly number[] = [0x20, 0x09, 0x0a, 0x0d];

@@ -1,7 +1,7 @@
 /** A function that is running. */
 export type Callee = (...args: never[]) => unknown;
 
-/** Runs a user's functions, and throws if one has used a forbidden built-in (docs/adr/service-realm.md). */
+/** Runs a user's functions, and throws if one has used a forbidden built-in (docs/design.md#built-ins). */
 export interface FunctionGuard {
   /** Runs a command or query, whose changes the caller undoes if this method throws. */
   call<Result>(run: () => Result): Result;

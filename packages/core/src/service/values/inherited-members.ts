@@ -23,7 +23,7 @@ export function takeMark(object: object): boolean {
 
 /**
  * Whether an object of a plain state inherits a member. Libraries need `constructor`, but `balances[name]` must stay
- * undefined if a client passes that name (docs/adr/service-realm.md). So an object inherits only at the places that
+ * undefined if a client passes that name (docs/design.md#built-ins). So an object inherits only at the places that
  * the realm's compiler has marked. `trap` is the running function of the proxy's handler.
  */
 export function isInherited(name: string, trap: Callee, isMarked: boolean): boolean {

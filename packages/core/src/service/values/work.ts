@@ -25,7 +25,7 @@ export interface CallUsage {
 }
 
 /**
- * The costs in units of work (docs/adr/work-limits.md). The counts decide when an operation runs, so a change
+ * The costs in units of work (docs/design.md#work-limits). The counts decide when an operation runs, so a change
  * of a cost, or of the accesses that an operation makes, needs a feature level. The divisors are powers of
  * two, so all sums are exact.
  */
@@ -61,7 +61,7 @@ export const WORK = {
   decodedBytesPerUnit: 16,
 } as const;
 
-/** The costs of accesses that {@link WORK} lacks, in steps of about 10 ns (docs/adr/metering.md). */
+/** The costs of accesses that {@link WORK} lacks, in steps of about 10 ns (docs/design.md#metering). */
 export const ACCESS_STEPS = {
   /** A method of a collection, or an item of its iterator. */
   collection: 50,

@@ -1,4 +1,4 @@
-// Moves a state without collections into collections, at the switch (docs/adr/conversion.md).
+// Moves a state without collections into collections, at the switch (docs/design.md#conversions).
 
 import { CollectionsState } from "../collections/collections-state.ts";
 import type { LayoutRules } from "../storage/collection-rules.ts";

@@ -25,8 +25,8 @@ const PARTS = Array.from({ length: ORDERED_PART }, (_, index) => index + 1);
 type Writable = Pick<OrderedEntries, "get" | "put" | "delete">;
 
 /**
- * The state between a raise from feature level 9 and the end of the move (docs/adr/state.md). Each key is either in
- * the old trees or in the new one, which hangs in the old root.
+ * The state between a raise from feature level 9 and the end of the move (packages/core/src/state-tree/README.md). Each
+ * key is either in the old trees or in the new one, which hangs in the old root.
  */
 export class MovingTree implements TreeContent, Move {
   readonly ordered: OrderedEntries;

@@ -19,7 +19,7 @@ const KEY = new Scratch(512);
 /**
  * All parts of the state in one copy-on-write Merkle B+ tree, in the order of their keys' bytes. Its shape depends
  * on the order of the writes, which is the same at all replicas, and on neither captures nor the cache
- * (docs/adr/state.md).
+ * (docs/design.md#the-state-tree).
  */
 export class SortedTree implements TreeContent {
   readonly sorted: SortedMap;

@@ -5,7 +5,7 @@ import type { Writer } from "../writer.ts";
 /**
  * The sender of one sequence of requests, with one byte in each character: a public key, which is the
  * client's identity, followed by the random id of a client session. In the requests of hosts, and in some
- * receipts, the key stands alone (docs/adr/client-sessions.md).
+ * receipts, the key stands alone (docs/design.md#sessions).
  */
 export type ClientId = string;
 

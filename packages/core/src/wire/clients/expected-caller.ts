@@ -4,7 +4,7 @@ import type { Writer } from "../writer.ts";
 
 /**
  * For whom a key means to act. It is among the signed bytes of a call, because whoever
- * passes on a hello can withhold its certificate (docs/adr/admission.md).
+ * passes on a hello can withhold its certificate (docs/design.md#users).
  */
 export interface ExpectedCaller {
   /** The id of the certificate's user, or the key if it has no certificate. */

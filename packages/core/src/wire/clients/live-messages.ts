@@ -1,4 +1,4 @@
-// The requests and answers of reads with the topic `Live` (docs/adr/reads.md).
+// The requests and answers of reads with the topic `Live` (docs/design.md#live-queries).
 
 import type { Digest } from "../../kernel/ids.ts";
 import { Reader } from "../reader.ts";

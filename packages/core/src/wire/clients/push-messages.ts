@@ -1,4 +1,4 @@
-// The requests and answers of reads with the topic `Push` (docs/adr/reads.md).
+// The requests and answers of reads with the topic `Push` (docs/design.md#live-queries).
 
 import type { Digest, SequenceNumber } from "../../kernel/ids.ts";
 import { Reader } from "../reader.ts";

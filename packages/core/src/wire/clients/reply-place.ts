@@ -9,7 +9,7 @@ export interface ReplyPlace {
   readonly index: number;
   readonly count: number;
   readonly path: readonly Digest[];
-  /** Set if the results are hashed as one, and not each as a leaf (docs/adr/client-sessions.md). */
+  /** Set if the results are hashed as one, and not each as a leaf (packages/client/README.md#joined-results). */
   readonly isJoined?: true | undefined;
 }
 

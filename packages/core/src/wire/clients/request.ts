@@ -64,7 +64,7 @@ export class Request implements Authenticity {
   readonly timestamp: number;
   /**
    * The timestamp of the client's previous request, or 0. This request is skipped until that timestamp is
-   * used up (docs/adr/client-sessions.md).
+   * used up (docs/design.md#eviction).
    */
   readonly predecessor: number;
   /** Only a request of a client session can have one. */

@@ -3,7 +3,7 @@ import { DecodeError } from "../reader.ts";
 
 /**
  * Lets a request have more operations than a reply has room for at their largest results
- * (docs/adr/result-budgets.md).
+ * (docs/design.md#large-results).
  */
 export interface ResultBudget {
   /** No further operation runs once the results have this size: a multiple of 1 KiB, up to 1 MiB. */

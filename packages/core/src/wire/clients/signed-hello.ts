@@ -12,7 +12,7 @@ const Kind = { SignedHello: 16, Challenge: 17 } as const;
 /** The bytes that a signature adds to a hello. */
 export const HELLO_SIGNATURE_BYTES = 64;
 
-/** Identifies one TLS connection to one replica (docs/adr/signed-hello.md). */
+/** Identifies one TLS connection to one replica (docs/design.md#the-signed-hello). */
 export interface Channel {
   /** The fingerprint of the replica's certificate, as in `client.json`. */
   readonly fingerprint: string;

@@ -10,7 +10,7 @@ import { Writer } from "../writer.ts";
 import { type ExpectedCaller, readExpectedCaller, writeExpectedCaller } from "./expected-caller.ts";
 import { ANSWER_BYTES_MAX, QUESTION_BYTES_MAX } from "./read-messages.ts";
 
-// The formats of reads for which all members vouch (docs/adr/reads.md).
+// The formats of reads for which all members vouch (docs/design.md#reads).
 
 const { bytes, digest, list, record, u16, u48 } = fields;
 

@@ -4,7 +4,7 @@ import { decodeUtf8, encodeUtf8 } from "../utf8.ts";
 import type { Hash } from "../value.ts";
 import { Writer } from "../writer.ts";
 
-/** A person or program, as an organisation's issuer has certified it (docs/adr/admission.md). */
+/** A person or program, as an organisation's issuer has certified it (docs/design.md#users). */
 export interface User {
   readonly organisation: string;
   /** The issuer's id for the user, which is unique only within the organisation. */

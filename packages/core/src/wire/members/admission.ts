@@ -9,7 +9,7 @@ import { readIdentity, type SubsystemIdentity, writeIdentity } from "./subsystem
 
 /**
  * The replacement of a replica's external trusted subsystem, which administrators approve
- * (docs/adr/signer.md).
+ * (docs/design.md#readmission).
  */
 export interface Replacement {
   /**

@@ -17,7 +17,7 @@ import {
 
 /**
  * A change of members, keys or versions, which administrators approve and which begins an epoch
- * (docs/adr/epochs.md).
+ * (docs/design.md#epochs).
  */
 export interface Change {
   /** The epoch that the change begins. */

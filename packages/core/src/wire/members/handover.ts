@@ -13,7 +13,7 @@ import { APPROVED_CHANGE, type ApprovedChange, approvalChecks, isApproved } from
 
 /**
  * The proof that an epoch has ended, with the state and the description that begin the next
- * (docs/adr/epochs.md).
+ * (docs/design.md#epochs).
  */
 export interface Handover {
   /** The last slot of the ended epoch, counted from the genesis. */

@@ -12,7 +12,7 @@ import { type Message, MessageKind } from "./messages.ts";
 const OPERATION_BYTES = 1 + 3 * 6 + DIGEST_BYTES;
 
 /**
- * What a replica's clock showed when certain requests already existed (docs/adr/agreed-time.md). The replica
+ * What a replica's clock showed when certain requests already existed (docs/design.md#the-agreed-time). The replica
  * signs it as a request with the timestamp 0, which is never new: it is neither queued nor run, and does not
  * count as a proposer's progress.
  */

@@ -26,7 +26,7 @@ export interface ClockReading {
 
 /**
  * The rounds of the agreed time begin at 1. A reading of this round is a report on the
- * replica's disk, and its `clock` is the size of state for which that disk has room (docs/adr/quota.md).
+ * replica's disk, and its `clock` is the size of state for which that disk has room (docs/design.md#the-quota).
  */
 export const DISK_ROUND = 0;
 

@@ -3,7 +3,7 @@ import { messageOf, u16, u48 } from "../fields.ts";
 import type { MessageTable } from "./message-table.ts";
 import { type Message, MessageKind } from "./messages.ts";
 
-/** Asks a member for the last entry that it has executed (docs/adr/reads.md). */
+/** Asks a member for the last entry that it has executed (docs/design.md#reads). */
 export class Poll implements Message {
   readonly kind: MessageKind = MessageKind.Poll;
   /** The run id of the replica that asks. */

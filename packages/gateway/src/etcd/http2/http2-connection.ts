@@ -60,7 +60,7 @@ export interface Http2Options {
 
 /**
  * The server's side of one connection of HTTP/2 (RFC 9113), without pushes and priorities.
- * docs/adr/gateways.md says why it is not Node's.
+ * packages/gateway/README.md#http2 says why it is not Node's.
  */
 export class Http2Connection {
   readonly #socket: Socket;

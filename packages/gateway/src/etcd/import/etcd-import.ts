@@ -37,7 +37,7 @@ interface ImportOptions {
   readonly signal: AbortSignal;
 }
 
-/** Copies the keys of one revision of etcd, with their leases, into the store (docs/adr/etcd.md). */
+/** Copies the keys of one revision of etcd, with their leases, into the store (packages/gateway/README.md#import). */
 export class EtcdImport {
   readonly #source: EtcdSource;
   readonly #target: ImportTarget;

@@ -50,7 +50,7 @@ interface EmbeddedState extends LogMark {
 }
 
 /**
- * The folder of an embedded signer (docs/adr/store.md). The counters are durable in the replica's log.
+ * The folder of an embedded signer (packages/signer/README.md). The counters are durable in the replica's log.
  * The folder has the keys, exposes an old copy of the log, and keeps the counters' values for the case that
  * the log is lost.
  */

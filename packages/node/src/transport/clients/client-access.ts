@@ -3,7 +3,7 @@ import type { ClientId } from "@destiny/core/wire/clients/client-id";
 import { accountOf, isUserOrOrganisation } from "@destiny/core/wire/clients/user-id";
 import type { ClientConnection } from "./client-connection.ts";
 
-/** One client on one connection, for which the client has signed a hello (docs/adr/signed-hello.md). */
+/** One client on one connection, for which the client has signed a hello (docs/design.md#the-signed-hello). */
 export class ClientAccess {
   readonly connection: ClientConnection;
   readonly client: ClientId;

@@ -26,7 +26,7 @@ interface HelloParts {
   readonly sender: ClientSender;
 }
 
-/** Verifies and answers hellos, and keeps the limits on connections and clients (docs/adr/signed-hello.md). */
+/** Verifies and answers hellos, and keeps the limits on connections and clients (docs/design.md#the-signed-hello). */
 export class ClientHellos {
   /** The number of connections that have been accepted. */
   accepted = 0;

@@ -24,7 +24,9 @@ const CLOCK_LAG_MILLIS_MAX = 250;
 /** Stands for the client in a message that concerns none. */
 export const NO_CLIENT: ClientId = "\0".repeat(32);
 
-/** Sends replies and notices to the connections that have proved their client's key (docs/adr/signed-hello.md). */
+/**
+ * Sends replies and notices to the connections that have proved their client's key (docs/design.md#the-signed-hello).
+ */
 export class ClientSender {
   readonly #options: ClientServerOptions;
   readonly #registry: ClientRegistry;

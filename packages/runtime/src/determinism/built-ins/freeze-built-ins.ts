@@ -3,7 +3,7 @@ const STACK_SETTINGS: readonly PropertyKey[] = ["stackTraceLimit", "prepareStack
 
 /**
  * Makes built-in constructors, prototypes and functions unchangeable, for good
- * (docs/adr/service-realm.md). With `loadsLater`, modules load after this call and derive classes by assignment.
+ * (docs/design.md#built-ins). With `loadsLater`, modules load after this call and derive classes by assignment.
  */
 export function freezeBuiltIns(builtIns: Iterable<object>, loadsLater = false): void {
   // Node 20 has no such member until a library sets it.

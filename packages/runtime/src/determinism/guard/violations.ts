@@ -1,5 +1,5 @@
 // A violation is a service's use of a forbidden built-in. It fails the call even if a library catches
-// the guard's error (docs/adr/service-realm.md).
+// the guard's error (docs/design.md#built-ins).
 
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";

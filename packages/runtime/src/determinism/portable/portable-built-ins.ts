@@ -103,7 +103,7 @@ const DIFFERING_FUNCTIONS: readonly (readonly [owner: object, name: string, subs
 
 /**
  * Makes the built-ins behave alike on all supported versions of Node while a service runs
- * (docs/adr/node-versions.md). Other code sees no change. Returns the function that undoes the installation.
+ * (docs/design.md#versions-of-node). Other code sees no change. Returns the function that undoes the installation.
  */
 export function installPortableBuiltIns(): Undo {
   // A frozen owner has got its members from `installPortableMethods`.

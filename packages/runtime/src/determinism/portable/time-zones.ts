@@ -1,4 +1,5 @@
-// The rules of time zones that all replicas have, whatever their machines know (docs/adr/node-versions.md).
+// The rules of time zones that all replicas have, whatever their machines know
+// (packages/runtime/src/realm/README.md#temporal-and-time-zones).
 import type { FindTimeZone, TimeZone } from "@destiny/core/kernel/time-zones";
 import { builtFile } from "./built-file.ts";
 

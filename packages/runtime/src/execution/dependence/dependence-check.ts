@@ -61,7 +61,7 @@ interface Recording {
 
 /**
  * Finds calls that depend on a module's variable, by running them again on a new evaluation and a copy of the
- * state. The service's own state, evaluations and invocation see only the real run (docs/adr/service-realm.md).
+ * state. The service's own state, evaluations and invocation see only the real run (docs/design.md#the-realm).
  */
 export class DependenceCheck {
   readonly #service: RealmService;

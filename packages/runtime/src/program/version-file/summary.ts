@@ -1,5 +1,5 @@
 // A program contains all its earlier versions, and of most it needs only the names of their calls and events.
-// A small module with those names is loaded in place of such a version (docs/adr/code.md).
+// A small module with those names is loaded in place of such a version (docs/design.md#version-files).
 import { hash } from "node:crypto";
 import { present } from "@destiny/core/kernel/invariant";
 import { namesEarlierRules } from "@destiny/core/service/interface/rules-name";

@@ -29,7 +29,7 @@ const shape = z.strictObject({
   sources: z.record(z.string(), z.union([z.string(), z.strictObject({ base64: z.string() })])),
 });
 
-/** One version of a service, with all its modules (docs/adr/code.md). */
+/** One version of a service, with all its modules (docs/design.md#version-files). */
 export interface VersionFile {
   /** What the file says it defines. Only running the modules can confirm that. */
   readonly service: ServiceId;

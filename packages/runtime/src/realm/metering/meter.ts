@@ -1,4 +1,4 @@
-// Counts the steps and the depth of the running call, and ends the call at a limit (docs/adr/metering.md).
+// Counts the steps and the depth of the running call, and ends the call at a limit (docs/design.md#metering).
 import type { CallLimits } from "@destiny/core/service/interface/call-limits";
 import { withOriginal } from "@destiny/core/service/values/original-error";
 import type { CallUsage, WorkMeter } from "@destiny/core/service/values/work";

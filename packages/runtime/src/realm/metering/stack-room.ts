@@ -1,4 +1,4 @@
-// Gives counted code the same stack on every machine (docs/adr/metering.md).
+// Gives counted code the same stack on every machine (docs/design.md#metering).
 import { types } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { isMainThread } from "node:worker_threads";

@@ -32,7 +32,7 @@ export interface ProgramCode {
   readonly forget?: (() => void) | undefined;
 }
 
-/** Decides which code may run an epoch (docs/adr/code.md). */
+/** Decides which code may run an epoch (docs/design.md#version-files). */
 export class ApprovedCode {
   readonly #code: ProgramCode;
   readonly #newest: ServiceId | null;

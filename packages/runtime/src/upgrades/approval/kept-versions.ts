@@ -1,4 +1,4 @@
-// The version files in a replica's or a follower's folder (docs/adr/code.md).
+// The version files in a replica's or a follower's folder (docs/design.md#version-files).
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";

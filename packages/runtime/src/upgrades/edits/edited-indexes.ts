@@ -27,7 +27,7 @@ interface EditedIndexesOptions {
   readonly isDevelopment?: boolean | undefined;
 }
 
-/** Rebuilds, refuses or logs indexes that changed within one version (docs/adr/conversion.md). */
+/** Rebuilds, refuses or logs indexes that changed within one version (docs/design.md#conversions). */
 export class EditedIndexes {
   readonly #options: EditedIndexesOptions;
   #hasChecked = false;

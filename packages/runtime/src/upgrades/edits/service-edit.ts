@@ -22,7 +22,9 @@ export const EDIT_REFUSED = "the edit does not fit the data: ";
 
 const START_ANEW = "undo the edit, or start a cluster without data in another --dir";
 
-/** What the change from the running program to an edited one does to the data (docs/adr/code.md). */
+/**
+ * What the change from the running program to an edited one does to the data (packages/runtime/README.md#saved-edits).
+ */
 export class ServiceEdit {
   /** The running version, and the versions to which its data is converted, if any. */
   readonly #line: readonly ServiceVersion[];

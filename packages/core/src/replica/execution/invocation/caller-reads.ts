@@ -1,4 +1,4 @@
-// What a query has read of its caller decides who else gets the same result (docs/adr/reads.md).
+// What a query has read of its caller decides who else gets the same result (docs/design.md#live-queries).
 import type { Digest } from "../../../kernel/ids.ts";
 import type { User } from "../../../wire/clients/user-id.ts";
 

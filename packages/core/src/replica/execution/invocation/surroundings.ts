@@ -5,7 +5,7 @@ import { type InvocationOptions, NO_OCCASION, nameOfCaller, type Occasion } from
 
 /**
  * All that an operation can learn beside the service's state. Each getter records what it gives out, so that no
- * member of an invocation can read without a record (docs/adr/reads.md).
+ * member of an invocation can read without a record (docs/design.md#live-queries).
  */
 export class Surroundings {
   /** The `CallerPart`s that the operation has read. They are complete only for a query outside the order. */

@@ -37,7 +37,7 @@ export const Ending = { Entry: 0, Round: 1, RoundWithTime: 2 } as const;
 export type Ending = (typeof Ending)[keyof typeof Ending];
 
 /**
- * The replicated state of the agreed time (docs/adr/agreed-time.md): the current round with its readings, the
+ * The replicated state of the agreed time (docs/design.md#the-agreed-time): the current round with its readings, the
  * deferred requests and the scheduled commands.
  *
  * A batch usually brings its time (`takeBatchTime`). Without one, a command that reads the time is deferred

@@ -19,7 +19,7 @@ export interface AgreementRule {
 }
 
 /**
- * The clock and the offset on which enough readings agree (docs/adr/agreed-time.md). The clock is the lowest
+ * The clock and the offset on which enough readings agree (docs/design.md#the-agreed-time). The clock is the lowest
  * of the highest such group. Returns "offsets differ" if enough clocks agree but their offsets do not, and
  * null if too few clocks agree.
  */

@@ -3,7 +3,7 @@ import { withinRange } from "./local-clock.ts";
 
 /**
  * The replicated time by which leases expire: the agreed clock minus the agreed offset, which is the sum of
- * the clocks' steps (docs/adr/agreed-time.md). It equals the agreed time until the clocks step, and it never
+ * the clocks' steps (docs/design.md#leases). It equals the agreed time until the clocks step, and it never
  * goes back.
  */
 export class ElapsedTime {

@@ -15,7 +15,7 @@ const GRACE_MILLIS_MAX = 10_000;
 
 /**
  * The replicated time by which leases expire: the elapsed time without outages
- * (docs/adr/etcd.md). While leases exist, rounds take place at intervals, and a late round shows an outage.
+ * (docs/design.md#leases). While leases exist, rounds take place at intervals, and a late round shows an outage.
  * `due` is the time of the first scheduled check, or infinite.
  */
 export class LeaseTime {

@@ -11,7 +11,7 @@ import { QUEUE_LIMITS } from "./work-limits.ts";
 
 /**
  * The replicated count of the work for which each queue of scheduled commands has made other accounts wait
- * (docs/adr/scheduled-work.md). A budget is renewed by the times for which the commands were scheduled, so an
+ * (docs/design.md#scheduled-work). A budget is renewed by the times for which the commands were scheduled, so an
  * outage uses up no budget.
  */
 export class QueueBudgets {

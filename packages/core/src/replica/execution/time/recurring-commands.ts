@@ -52,8 +52,8 @@ interface Runs {
 }
 
 /**
- * Keeps one run of each recurring command in the schedule (docs/adr/scheduled-work.md). The command of such a run has
- * no version, so that whichever version is in force takes it.
+ * Keeps one run of each recurring command in the schedule (docs/design.md#recurring-commands). The command of such a
+ * run has no version, so that whichever version is in force takes it.
  */
 export class RecurringCommands {
   readonly #runs: Runs;

@@ -2,7 +2,7 @@ import type { Digest } from "../../../kernel/ids.ts";
 import type { Reader } from "../../../wire/reader.ts";
 import type { Writer } from "../../../wire/writer.ts";
 
-/** The replicated state of the one command that rounds continue in steps (docs/adr/etcd.md). */
+/** The replicated state of the one command that rounds continue in steps (docs/design.md#large-deletions). */
 export class UnfinishedCommand {
   /** The identity whose command needs a further step. */
   caller: Digest | null = null;

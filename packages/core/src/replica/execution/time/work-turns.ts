@@ -14,7 +14,7 @@ const HAS_LATEST = 2 ** 31;
 const IS_IDLE = 2 ** 30;
 
 /**
- * The replicated state that bounds work (docs/adr/work-limits.md): the recent work of each identity, called
+ * The replicated state that bounds work (docs/design.md#work-limits): the recent work of each identity, called
  * its debt, and the identities whose deferred requests wait for a turn. Rounds of clock readings repay debts.
  * A round cannot end before a correct replica has executed the end of the round before, so no coordinator can
  * order work faster than that replica executes it.

@@ -47,7 +47,7 @@ export interface GateParts extends Callers {
 }
 
 /**
- * Limits a coordinator's requests between signing and execution (docs/adr/waiting-clients.md). While there is
+ * Limits a coordinator's requests between signing and execution (docs/design.md#admission-control). While there is
  * room, each notice is a standing permit. Once a queue forms, clients ask for a permit before they sign.
  * The gate measures only the cluster's time: from a request's arrival, and not while it waits for its own account.
  */

@@ -46,7 +46,7 @@ interface LiveFeedsOptions extends Callers {
 }
 
 /**
- * Tells clients when the outcomes of their live queries change (docs/adr/reads.md). Without feeds there is no
+ * Tells clients when the outcomes of their live queries change (docs/design.md#live-queries). Without feeds there is no
  * timer.
  */
 export class LiveFeeds {

@@ -38,10 +38,10 @@ interface Plan {
 }
 
 /**
- * Decides when outdated live queries run again, so that replicas run them in the same states (docs/adr/reads.md).
- * A run has an interval, which is the time that its payer's load takes. It begins at every 2^k-th slot, where 2^k
- * slots last at least that interval, so two replicas share the slots of the larger k. It also begins in any state
- * after twice the interval, so the last change arrives when the order rests.
+ * Decides when outdated live queries run again, so that replicas run them in the same states
+ * (docs/design.md#live-queries). A run has an interval, which is the time that its payer's load takes. It begins at
+ * every 2^k-th slot, where 2^k slots last at least that interval, so two replicas share the slots of the larger k. It
+ * also begins in any state after twice the interval, so the last change arrives when the order rests.
  */
 export class RunSchedule<Run extends ScheduledRun> {
   readonly #loads = new Loads();

@@ -71,7 +71,7 @@ export interface SharedResultsOptions {
 }
 
 /**
- * Runs a query once for all callers for whom its outcome cannot differ (docs/adr/reads.md). The state has an
+ * Runs a query once for all callers for whom its outcome cannot differ (docs/design.md#live-queries). The state has an
  * observer only while a result is kept. All methods must be called between entries.
  */
 export class SharedResults {

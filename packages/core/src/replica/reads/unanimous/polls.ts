@@ -30,7 +30,7 @@ interface OpenPoll {
 }
 
 /**
- * Finds a barrier for reads without a slot (docs/adr/reads.md). An entry that a caller has seen was
+ * Finds a barrier for reads without a slot (docs/design.md#reads). An entry that a caller has seen was
  * executed by a correct member, and that member may be any. A poll therefore asks all peers, and ends when
  * this replica has executed the latest entry that they name. A peer that is silent or lies keeps a poll from
  * ending.

@@ -32,7 +32,7 @@ export function isUnanimousMessage(message: Message): message is UnanimousMessag
 }
 
 /**
- * Asks all members, so that a read of the present needs no slot (docs/adr/reads.md). The replica's
+ * Asks all members, so that a read of the present needs no slot (docs/design.md#reads). The replica's
  * own gateway gets their positions by a poll, and a client gets their signed results. Without readers there is
  * no timer and no message.
  */

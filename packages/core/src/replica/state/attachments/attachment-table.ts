@@ -28,7 +28,7 @@ interface AttachmentTableOptions {
   readonly onDue?: () => void;
 }
 
-/** Leads each attachment from its announcement to its erasure or expiry (docs/adr/attachments.md). */
+/** Leads each attachment from its announcement to its erasure or expiry (docs/design.md#attachments). */
 export class AttachmentTable extends AttachmentRecords implements DirectPart {
   readonly part: Part = Part.Attachments;
   /** Told of each changed record during execution, but not of a state transfer. They must not throw. */

@@ -6,7 +6,7 @@ import type { Request } from "../../../wire/clients/request.ts";
 import { accountOf, organisationIdOf } from "../../../wire/clients/user-id.ts";
 import type { Hash } from "../../../wire/value.ts";
 
-/** The organisations that certify keys (docs/adr/admission.md). */
+/** The organisations that certify keys (docs/design.md#users). */
 export interface Issuers {
   /** The issuing key that the administrators have approved for each name. */
   readonly keys: ReadonlyMap<string, Digest>;
@@ -22,7 +22,7 @@ export type ClientPolicy = {
   /** The organisations that own keys. */
   readonly owners?: ReadonlyMap<Digest, string> | undefined;
   readonly issuers?: Issuers | undefined;
-  /** Absent if the history is open and has no auditors (docs/adr/readers.md). */
+  /** Absent if the history is open and has no auditors (docs/design.md#readers). */
   readonly history?:
     | {
         readonly isClosed: boolean;

@@ -35,7 +35,7 @@ const FLOOR_BYTES = 12;
  * (`wire/clients/client-link`).
  *
  * Evicting a client raises the *floor* to that client's latest timestamp. No request or assignment at or
- * below the floor executes, so an evicted client's requests cannot be replayed (docs/adr/client-sessions.md).
+ * below the floor executes, so an evicted client's requests cannot be replayed (docs/design.md#eviction).
  * An identity with too many sessions loses the oldest ones in the same way, under a floor of its own.
  */
 export class ClientTable {

@@ -19,7 +19,7 @@ export interface NumberedEvent extends ServiceEvent {
 }
 
 /**
- * The clients for which a page is complete (docs/adr/readers.md). A page for `everyone` has no bytes if
+ * The clients for which a page is complete (docs/design.md#readers). A page for `everyone` has no bytes if
  * one of its events names readers. A page for a key has the events that the key may read in that epoch. A
  * page without an audience leaves out all events that name readers.
  */

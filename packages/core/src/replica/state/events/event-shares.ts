@@ -23,8 +23,8 @@ const HEAD_KEY = Uint8Array.of(0);
 
 /**
  * Keeps the newest events of each identity when the events of others push them out of the log
- * (docs/adr/work-limits.md). A reader can continue from before the log's start, unless an event that may pass
- * the reader's filter was deleted.
+ * (packages/core/src/replica/state/README.md#events). A reader can continue from before the log's start, unless an
+ * event that may pass the reader's filter was deleted.
  */
 export class EventShares {
   readonly #entries: Entries;

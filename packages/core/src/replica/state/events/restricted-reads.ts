@@ -1,4 +1,4 @@
-// The reads beside pages of events that would reveal an event with readers (docs/adr/readers.md).
+// The reads beside pages of events that would reveal an event with readers (docs/design.md#readers).
 
 import type { Digest } from "../../../kernel/ids.ts";
 import { isUserOrOrganisation } from "../../../wire/clients/user-id.ts";

@@ -57,7 +57,7 @@ interface Repetitions {
 }
 
 /**
- * The work that has failed while no client waited (docs/adr/scheduled-work.md). A failure has a number of the
+ * The work that has failed while no client waited (docs/design.md#failures). A failure has a number of the
  * schedule, and its repetition runs under that number. The table refuses and drops nothing: whoever starts work asks
  * for room first.
  */

@@ -58,7 +58,7 @@ export interface KeyUsage {
 }
 
 /**
- * The records of idempotency keys, in the state tree (docs/adr/repeats.md). Memory holds only
+ * The records of idempotency keys, in the state tree (docs/design.md#idempotency-keys). Memory holds only
  * counters.
  *
  * A command with a key does not wait for the agreed time. Its key joins a group, which one round of the

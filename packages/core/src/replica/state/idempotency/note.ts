@@ -1,4 +1,4 @@
-// A note is a record that colleagues share, and that only its first writer sets (docs/adr/repeats.md).
+// A note is a record that colleagues share, and that only its first writer sets (packages/cli/src/import/README.md).
 import { OperationKind } from "../../../service/interface/operation.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import { decodeUtf8, encodeUtf8 } from "../../../wire/utf8.ts";

@@ -4,7 +4,7 @@ import type { Digest } from "../../../kernel/ids.ts";
 export type ClientLoss = "admission" | "writes";
 
 /**
- * What a change of epoch does to the clients and the access rules (docs/adr/admission.md). The core
+ * What a change of epoch does to the clients and the access rules (docs/design.md#client-policy). The core
  * cannot read a description, so the driver derives these facts. They affect results, and must follow from the
  * two epochs' descriptions alone.
  */

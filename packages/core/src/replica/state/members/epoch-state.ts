@@ -55,7 +55,7 @@ export interface EpochStateOptions {
 }
 
 /**
- * The replicated state of a change of epoch (docs/adr/epochs.md): the pending change, who is ready for it,
+ * The replicated state of a change of epoch (docs/design.md#epochs): the pending change, who is ready for it,
  * and the slot in which the epoch has ended. Until the first change is accepted, the page holds the roster
  * alone.
  */

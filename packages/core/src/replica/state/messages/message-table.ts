@@ -22,7 +22,7 @@ export interface MessageLoad {
 }
 
 /**
- * What one party may have waiting for one organisation: 100,000 messages or 64 MiB (docs/adr/scheduled-work.md). It
+ * What one party may have waiting for one organisation: 100,000 messages or 64 MiB (docs/design.md#outgoing-calls). It
  * decides results, so a change needs a feature level.
  */
 const BACKLOG_LIMIT: MessageLoad = { count: 100_000, bytes: 67_108_864 };

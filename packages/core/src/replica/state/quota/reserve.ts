@@ -57,7 +57,7 @@ export interface Holding {
 }
 
 /**
- * Keeps the last part of each limit from being taken by one party (docs/adr/quota.md). Nothing is counted
+ * Keeps the last part of each limit from being taken by one party (docs/design.md#the-quota). Nothing is counted
  * until the data reaches that part. Then each of n parties may hold an (n − 1)-th of what stays free. So a
  * party gets at most an n-th of the reserve, and some is always left for a further one. One of a party's
  * callers gets half as much.

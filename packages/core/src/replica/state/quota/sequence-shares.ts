@@ -45,7 +45,7 @@ export function ruleOfParties(parties: Parties): SequenceRule {
 }
 
 /**
- * Counts events, history and logged requests against the shares of their writers (docs/adr/quota.md). These
+ * Counts events, history and logged requests against the shares of their writers (docs/design.md#the-quota). These
  * sequences can lose only their oldest part, so an identity above its share is slowed, and not refused.
  */
 export class SequenceShares {

@@ -56,7 +56,7 @@ export type CommandQuota = Pick<
 
 /**
  * Refuses commands that grow the state beyond its quota, their caller's share, their part of the reserve or the
- * room on the disks (docs/adr/quota.md). Near a limit, the writes of a command to the tree are noted in a
+ * room on the disks (docs/design.md#the-quota). Near a limit, the writes of a command to the tree are noted in a
  * `Journal`, and undone if they do not fit. A state of pages asks before it commits.
  */
 export class StateQuota implements DirectPart {

@@ -51,7 +51,7 @@ interface ServicePart {
 }
 
 /**
- * Counts each kind of bytes in the replicated state, and gives each kind its limit (docs/adr/quota.md). Sizes
+ * Counts each kind of bytes in the replicated state, and gives each kind its limit (docs/design.md#the-quota). Sizes
  * and limits follow from the replicated state alone, so all replicas drop the same bytes.
  */
 export class StorageAccount {

@@ -38,7 +38,7 @@ export interface UserTableOptions {
 export type UserListener = (key: Digest | null, isOnlyRenewed: boolean) => void;
 
 /**
- * The replicated state of certified keys (docs/adr/admission.md). `UserRunner` registers and ends keys,
+ * The replicated state of certified keys (docs/design.md#users). `UserRunner` registers and ends keys,
  * and rounds of the agreed time end the expired ones and delete their records.
  */
 export class UserTable implements DirectPart {

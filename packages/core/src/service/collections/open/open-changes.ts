@@ -19,7 +19,7 @@ const { sort } = Array.prototype;
 
 /**
  * Runs calls on the entries of all collections. A command keeps a record of each entry that it uses, and the state
- * changes only when the command has succeeded (docs/adr/collections.md).
+ * changes only when the command has succeeded (docs/design.md#collections).
  */
 export class OpenChanges implements Changes, RunningCall {
   readonly hasRowLayouts = true;

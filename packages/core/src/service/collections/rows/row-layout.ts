@@ -1,4 +1,5 @@
-// A layout has the names of a value's members, so that a binary row needs only the values (docs/adr/collections.md).
+// A layout has the names of a value's members, so that a binary row needs only the values
+// (packages/core/src/service/collections/README.md#rows).
 import { DecodeError } from "../../../wire/reader.ts";
 
 /**

@@ -1,5 +1,6 @@
 // In a counted call, a value that satisfies its schema's constraint is accepted without a run of the schema.
-// Every refusal, and every output that differs from the value, still comes from the schema (docs/adr/metering.md).
+// Every refusal, and every output that differs from the value, still comes from the schema
+// (packages/runtime/src/realm/README.md#metering).
 import type { Json } from "../checked-data.ts";
 import { countsSizes } from "../function-guard.ts";
 import { applySchema, type StandardSchema } from "../standard-schema.ts";

@@ -1,4 +1,4 @@
-// The globals and modules of Node that a service has (docs/adr/service-realm.md).
+// The globals and modules of Node that a service has (docs/design.md#built-ins).
 // All are frozen objects of the realm. A change to these lists, or to what they count, needs a feature level.
 import { shadowableAccessor } from "../../../determinism/built-ins/freeze-built-ins.ts";
 import { countSizeSteps } from "../../metering/counting.ts";

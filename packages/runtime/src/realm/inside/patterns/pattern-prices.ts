@@ -1,4 +1,4 @@
-// The rules that count the built-ins which take a pattern (docs/adr/patterns.md).
+// The rules that count the built-ins which take a pattern (docs/design.md#regular-expressions).
 import { calling, reading } from "../prices/priced-functions.ts";
 import { characterItemSteps, chargeSize, fixed, STEPS } from "../prices/sizes.ts";
 import { installCarriedSource } from "./carried-source.ts";

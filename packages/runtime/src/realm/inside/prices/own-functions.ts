@@ -1,5 +1,6 @@
 // Every function that Destiny hands to a service has a price: by the sizes of its arguments and
-// result, unless `OWN_PRICES` has a better one. Functions that it returns get their price in turn (docs/adr/metering.md).
+// result, unless `OWN_PRICES` has a better one. Functions that it returns get their price in turn
+// (docs/design.md#metering).
 import { isMap, isProxy, isSet } from "node:util/types";
 import type { FunctionGuard } from "@destiny/core/service/values/function-guard";
 import { isInstrumented } from "../../../instrumentation/insertions.ts";
