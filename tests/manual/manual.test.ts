@@ -4,7 +4,10 @@ import { BLOCKS, isUnitScript, printedBy } from "../support/manual/manual-blocks
 import { ManualProject } from "../support/manual/manual-project.ts";
 
 test("every example compiles with the manual's tsconfig.json", async () => {
-  const compiled = await new ManualProject().run("node node_modules/typescript-native/bin/tsc --listFiles");
+  const project = new ManualProject();
+  // As the manual says for a page's code.
+  project.write("page.d.ts", '/// <reference lib="dom" />\n');
+  const compiled = await project.run("node node_modules/typescript-native/bin/tsc --listFiles");
   expect(compiled).toContain("/ledger.ts");
 });
 

@@ -14,6 +14,8 @@ import type { BenchCluster } from "./bench-cluster.ts";
 
 export const VALUE_BYTES = 512;
 export const KEYS = 10_000;
+/** Two clusters that share a slow machine can keep a bundle waiting for longer than a client does by default. */
+const DEADLINE_MILLIS = 120_000;
 const VALUE = randomBytes(VALUE_BYTES);
 
 /** The HTTP calls of the benchmarks. All use one key, as the load on etcd does. */
@@ -50,7 +52,7 @@ export async function signingClients(
   const workload = new Workload({ payloadBytes: VALUE_BYTES, keys, bundle });
   return {
     senders: clients.map((client) => async () => {
-      const { outcomes } = await client.submit(workload.request());
+      const { outcomes } = await client.submit(workload.request(), { deadlineMillis: DEADLINE_MILLIS });
       if (!outcomes.every(({ ok }) => ok)) throw new Error("the cluster has refused a put");
     }),
     async close() {

@@ -14,10 +14,17 @@ export class BuildProcess {
   readonly #child: ChildProcess;
   #answer = Promise.withResolvers<Totals>();
 
-  constructor(checkout: string, program: string, cacheBytes: number, nodeOptions: readonly string[]) {
+  /** Without a program, the service is the key-value store. */
+  constructor(
+    checkout: string,
+    program: string | undefined,
+    cacheBytes: number,
+    nodeOptions: readonly string[],
+  ) {
     const cwd = projectOf(checkout, COPIED);
     this.#folder = cwd;
-    this.#child = fork(join(cwd, "execution/child-main.ts"), [join(cwd, program), `${cacheBytes}`], {
+    const args = [`${cacheBytes}`, ...(program === undefined ? [] : [join(cwd, program)])];
+    this.#child = fork(join(cwd, "execution/child-main.ts"), args, {
       cwd,
       execArgv: [...RUNTIME_OPTIONS, ...nodeOptions],
       serialization: "advanced",

@@ -37,7 +37,7 @@ const MILLIS_PER_BATCH = 20;
 const SESSION = "\xa7sig\xa7one".padEnd(16, "s");
 const CLIENTS = Array.from({ length: 256 }, (_, id) => digestOf(Uint8Array.of(id)) + SESSION);
 
-const [program = "", cacheBytes] = process.argv.slice(2);
+const [cacheBytes, program] = process.argv.slice(2);
 const store = new NodeFile("nodes", Number(cacheBytes));
 const machine = new StateMachine(await openService(program), store);
 const profiler = new Session();

@@ -28,8 +28,9 @@ export const HOST_KEYS: readonly Digest[] = [0, 1, 2, 3].map((id) => digestOf(Ui
 
 const parameters = newClusterParameters(HOST_KEYS.length);
 
-export async function openService(program: string): Promise<Service> {
+export async function openService(program: string | undefined): Promise<Service> {
   const genesis = { parameters } as Genesis;
+  if (program === undefined) return new ServiceVersions(undefined, { log() {} }).open(genesis);
   const modules = modulesOf(program);
   // Release 0.9.0 has asynchronous functions here.
   const version = await prepareForProgram(modules, genesis);

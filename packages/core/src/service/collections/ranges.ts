@@ -74,7 +74,8 @@ function prefixOfRows(range: IndexRange, encode: Encode, errorOf: ErrorOf): stri
   // An `equals` that is undefined by mistake must not select all entries.
   const hasEquals = equals !== undefined || "equals" in range;
   if (hasEquals && prefix !== undefined) throw errorOf("give equals or prefix, not both");
-  if (startsWith === undefined) return hasEquals ? rowOf(encode("equals"), "") : encodedPrefix(prefix, encode);
+  if (startsWith === undefined)
+    return hasEquals ? rowOf(encode("equals"), "") : encodedPrefix(prefix, encode);
   if (hasEquals) throw errorOf("give startsWith or equals, not both");
   if (prefix !== undefined) throw errorOf("give startsWith or prefix, not both");
   return encode("startsWith", encodeBeginning);
