@@ -11,6 +11,8 @@ const UNFUZZED = [
   "core/key-value/index-entry: decodeIndexEntry",
   "core/key-value/pending-deletion: decodeDeletion",
   "core/replica/execution/time/time-record: decodeTime",
+  "core/replica/state/failures/failure: decodeKeptFailure",
+  "core/service/interface/failures: decodeFailure",
   "core/service/collections/level-9/text-entry: decodeEntry",
   "core/service/plain-state/state-json: decodeStateJson",
   // A target reaches these through their callers, or has the decoder that they call.

@@ -4,6 +4,10 @@ import {
   encodeKeyedCommand,
 } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { decodeNote, encodeNote, isNote } from "@destiny/core/replica/state/idempotency/note";
+import {
+  decodeFailureRequest,
+  encodeFailureRequest,
+} from "@destiny/core/service/interface/failure-operation";
 import { decodeOperation, encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import * as attachments from "@destiny/core/wire/attachments";
 import * as messages from "@destiny/core/wire/clients/outgoing-messages";
@@ -58,6 +62,10 @@ export const PARSERS: Parsers = {
   "key's holder": lenient(users.decodeKeyHolder, users.encodeKeyHolder, [
     "ada",
     { organisation: "acme", user: "ada", roles: ["buyer"] },
+  ]),
+  "request about failures": lenient(decodeFailureRequest, encodeFailureRequest, [
+    { action: "list", source: "job-7", after: "failure-3" },
+    { action: "repeat", id: "failure-17" },
   ]),
   "operation on messages": lenient(messages.decodeMessageOperation, messages.encodeMessageOperation, [
     { type: "page", channel: "erp", after: 7, countMax: 64 },

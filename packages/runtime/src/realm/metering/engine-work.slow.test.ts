@@ -14,7 +14,7 @@ function serviceOf(body: string, level: number): RealmService {
   const content = `const list = (n) => Array.from({ length: n }, (_, i) => i);
     module.exports = require("destiny").defineService({ name: "s",
       initial: () => ({}), commands: { run() { ${body} } } });`;
-  const program = new RealmProgram(packagedProgram(content));
+  const program = new RealmProgram(packagedProgram(content), undefined, level > 9);
   const service = new RealmService({
     program,
     place: 0,
@@ -59,7 +59,7 @@ const PRICED: readonly (readonly [string, string])[] = [
     "other generated code",
     `new Function("a", 'if (a.name === undefined) throw new Error("a name is needed");'.repeat(20))`,
   ],
-  ["generated code that is refused", 'try { new Function("a;".repeat(500) + "/(?i:a)/") } catch {}'],
+  ["generated code that level 9 refuses", 'try { new Function("a;".repeat(500) + "/(?i:a)/") } catch {}'],
   ["a power", "for (const i of list(3000)) i ** 1.5"],
   ["a square and a power of 2", "for (const i of list(3000)) i ** 2 + 2 ** 32"],
   ["a function of Math", "for (const i of list(3000)) Math.exp(i), Math.hypot(i, '1')"],
@@ -76,7 +76,7 @@ test("the work of the engine has these prices at the levels 9 and 10", () => {
     a cache of recent keys: 62670 61399
     a generated formula: 1656 7277
     other generated code: 1992 1992
-    generated code that is refused: 89 694
+    generated code that level 9 refuses: 89 7270
     a power: 648 1128
     a square and a power of 2: 648 648
     a function of Math: 3318 3318"
