@@ -22,6 +22,11 @@ export const OWN_CHECKOUT: string = join(import.meta.dirname, "../../..");
 
 const SEPARATOR = " of ";
 
+const projects: string[] = [];
+process.on("exit", () => {
+  for (const project of projects) rmSync(project, { recursive: true, force: true });
+});
+
 export function againstOption(): Option {
   return new Option(
     "--against <builds...>",
@@ -59,7 +64,7 @@ function buildOfCommit(name: string): Promise<string> {
 /** Copies these folders of the benchmarks into a temporary project whose packages are those of the checkout. */
 export function projectOf(checkout: string, folders: readonly string[]): string {
   const project = mkdtempSync(join(tmpdir(), "destiny-bench-project-"));
-  process.on("exit", () => rmSync(project, { recursive: true, force: true }));
+  projects.push(project);
   for (const folder of folders)
     cpSync(join(import.meta.dirname, "..", folder), join(project, folder), { recursive: true });
   writeFileSync(join(project, "package.json"), JSON.stringify({ type: "module" }));
