@@ -109,7 +109,7 @@ export const TLS_PROTOCOLS: Table = {
   sources: ["node/src", "runtime/src", "operator/src", "gateway/src", "client/src"],
   pattern: /"(destiny[-a-z]*\/\d+)"/g,
   rows: [
-    ["destiny-client/7", "anybody", "see the client's frames"],
+    ["destiny-client/7 destiny-client/8", "anybody", "see the client's frames"],
     ["destiny-epochs/1 destiny-probe/1", "anybody", SAME],
     ["destiny-export/1", "an administrator", "the connection for which the request is signed"],
     ["destiny-transfer/1", "a named client, with the key's signature", SAME],
@@ -168,7 +168,13 @@ export const TABLES: Readonly<Record<string, Table>> = {
     sources: ["node/src/data"],
     within: /const DATA_VIEWS\b.*?;/gs,
     pattern: /"([\w-]+)"/g,
-    rows: [["state calls functions scheduled events attachments", "the holder of the port's secret", SAME]],
+    rows: [
+      [
+        "state calls functions scheduled failures events attachments",
+        "the holder of the port's secret",
+        SAME,
+      ],
+    ],
   },
   "paths of the page of destiny up": {
     sources: ["cli/src/up/page-server.ts"],

@@ -31,7 +31,7 @@ export class NodeFile implements NodeStore {
 
   read(id: number): Uint8Array {
     this.#flush();
-    const record = Buffer.allocUnsafe(CHECKSUM_BYTES + (this.#lengths[id] ?? 0));
+    const record = Buffer.alloc(CHECKSUM_BYTES + (this.#lengths[id] ?? 0));
     readSync(this.#file, record, 0, record.length, this.#positions[id] ?? 0);
     const bytes = new Uint8Array(
       record.buffer,
