@@ -47,8 +47,18 @@ export class JobTable implements StoredJobs {
     const id = JOB_ID_PREFIX + number;
     records.last = number;
     records.saveAsLast({
-      ...{ id, name, status: "running", total, visited: 0, failed: 0 },
-      ...{ number, caller, given, walk, pace: null, stoppedBy: null },
+      id,
+      name,
+      status: "running",
+      total,
+      visited: 0,
+      failed: 0,
+      number,
+      caller,
+      given,
+      walk,
+      pace: null,
+      stoppedBy: null,
       user: user ? { organisation: user.organisation, user: user.user, roles: [...user.roles] } : null,
     });
     return id;
