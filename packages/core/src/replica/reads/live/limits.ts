@@ -14,6 +14,9 @@ export const LIVE_LIMITS = {
   recentOperations: 4_096,
   /** A query that reads more entries, members and ranges runs again after every batch. */
   readsMax: 4_096,
+  /** Of a query's operations, none runs after those before it have counted this work, or given these bytes. */
+  joinedUnitsMax: 250_000,
+  joinedBytesMax: 2_097_152,
   unitsPerTick: 12_500,
   keyUnitsPerTick: 8_000,
   /** An account's further watchers of one operation have a pace of their own, and so have a user's. */

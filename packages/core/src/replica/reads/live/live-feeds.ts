@@ -17,7 +17,7 @@ import { Feed, type FeedQuery, Update } from "./feed.ts";
 import { LIVE_LIMITS, LIVE_MEMORY } from "./limits.ts";
 import { type Audience, LiveRuns } from "./live-runs.ts";
 import type { SlotRange } from "./run-schedule.ts";
-import type { SharedResult, SharedResults } from "./shared-results.ts";
+import { type SharedResult, type SharedResults, subjectOf } from "./shared-results.ts";
 import type { WatcherCount } from "./watcher-counts.ts";
 
 const NONE = new Uint8Array(0);
@@ -209,8 +209,8 @@ export class LiveFeeds {
         feed,
         client,
         caller,
-        operation,
-        subject: this.#options.hash(operation),
+        operations: [operation],
+        subject: subjectOf([operation], this.#options.hash),
         digest: "",
       };
       queries.set(id, query);
@@ -281,7 +281,7 @@ export class LiveFeeds {
   #remove(query: FeedQuery): void {
     query.feed.remove(query);
     this.#runs.remove(query);
-    this.#memory.add(query.caller, -LIVE_LIMITS.overheadBytes - query.operation.length);
+    this.#memory.add(query.caller, -LIVE_LIMITS.overheadBytes - (query.operations[0] as Uint8Array).length);
   }
 
   #refuse(feed: Feed): void {

@@ -1,5 +1,5 @@
 import { Counts } from "../../../kernel/counts.ts";
-import type { Digest } from "../../../kernel/ids.ts";
+import { DIGEST_BYTES, type Digest } from "../../../kernel/ids.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { Caller } from "../../execution/invocation/caller-reads.ts";
 import { LIVE_LIMITS } from "./limits.ts";
@@ -37,6 +37,8 @@ export interface Audience<Query extends Watcher = Watcher> extends ScheduledRun,
   readonly watchers: Set<Query>;
   /** Undefined while the audience waits for a run. Otherwise the result has the audience's name. */
   result: SharedResult | undefined;
+  /** The digests of the last result's pieces, if it has several. */
+  told: ReadonlySet<Digest> | undefined;
 }
 
 interface LiveRunsOptions<Query> {
@@ -115,10 +117,14 @@ export class LiveRuns<Query extends Watcher> {
     if (result === undefined) return;
     // A result with followers has needed no run: the first of them has paid for it.
     const runUnits = result.followers.size === 0 ? result.units : 0;
+    const sendUnits = sendUnitsOf(result, audience.told);
     const served =
-      result.name === audience.name ? this.#follow(audience, result) : this.#split(audience, result);
+      result.name === audience.name
+        ? this.#follow(audience, result, sendUnits)
+        : this.#split(audience, result);
     const messages = this.#tell(served, result, intervalTicks);
-    this.#schedule.spend(payer, runUnits, messages * sendUnitsOf(result));
+    this.#schedule.spend(payer, runUnits, messages * sendUnits);
+    this.#options.results.settle(result);
   }
 
   /** Runs the query as any watcher that may still read. */
@@ -132,11 +138,11 @@ export class LiveRuns<Query extends Watcher> {
     return undefined;
   }
 
-  #follow(audience: Audience<Query>, result: SharedResult): Iterable<Query> {
-    const sendUnits = sendUnitsOf(result);
+  #follow(audience: Audience<Query>, result: SharedResult, sendUnits: number): Iterable<Query> {
     this.#schedule.remove(audience);
     this.#counts.label(audience, result.functionName);
     audience.result = result;
+    audience.told = result.sources && new Set(result.pieces.map(({ digest }) => digest));
     result.followers.add(audience);
     audience.onOutdated = () => {
       audience.result = undefined;
@@ -160,7 +166,7 @@ export class LiveRuns<Query extends Watcher> {
     const audience = this.#byName.get(result.name + crowd);
     if (audience === undefined) return [];
     // An audience that waits for its run keeps its pace, however many newcomers join it.
-    if (!isKnown) this.#follow(audience, result);
+    if (!isKnown) this.#follow(audience, result, sendUnitsOf(result));
     return moved.filter((watcher) => audience.watchers.has(watcher));
   }
 
@@ -187,6 +193,7 @@ export class LiveRuns<Query extends Watcher> {
       phase: phaseOf(name),
       watchers: new Set(),
       result: undefined,
+      told: undefined,
       payer,
       ranAt: Number.NEGATIVE_INFINITY,
       onOutdated: () => undefined,
@@ -204,9 +211,11 @@ export class LiveRuns<Query extends Watcher> {
   }
 }
 
-/** The work of sending a result to one watcher. */
-function sendUnitsOf({ bytes }: SharedResult): number {
-  return LIVE_LIMITS.messageUnits + Math.floor(bytes.length / LIVE_LIMITS.sentBytesPerUnit);
+/** The work of sending a result to one watcher, who has the pieces that it was told before. */
+function sendUnitsOf({ pieces }: SharedResult, told?: ReadonlySet<Digest>): number {
+  let bytes = DIGEST_BYTES * (pieces.length - 1);
+  for (const piece of pieces) if (told?.has(piece.digest) !== true) bytes += piece.bytes.length;
+  return LIVE_LIMITS.messageUnits + Math.floor(bytes / LIVE_LIMITS.sentBytesPerUnit);
 }
 
 interface Member {

@@ -3,8 +3,9 @@ import type { Digest } from "../../../kernel/ids.ts";
 import { type Parameters, reliesOnRealm } from "../../../parameters.ts";
 import type { Service } from "../../../service/interface/service.ts";
 import { WORK, type WorkMeter } from "../../../service/values/work.ts";
+import { joinedDigest } from "../../../wire/clients/joined-digest.ts";
 import { NEEDS_SLOT } from "../../../wire/clients/live-messages.ts";
-import { decodeOutcome, encodeOutcome, type Outcome } from "../../../wire/clients/reply.ts";
+import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../../wire/clients/reply.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { type Caller, CallerPart, textOfParts } from "../../execution/invocation/caller-reads.ts";
 import type { OperationRunner } from "../../execution/operation-runner.ts";
@@ -16,14 +17,36 @@ const RUN_UNITS = 30;
 /** Several times what a recorded read takes, so that single reads leave most of that memory to watchers. */
 const CACHED_READ_BYTES = 1_024;
 const NO_BYTES = new Uint8Array(0);
+/** The work of finding the result of one among several operations. */
+const PIECE_UNITS = 5;
+const BEYOND_LIMITS = encodeOutcome({
+  ok: false,
+  code: OutcomeCode.ResultTooLarge,
+  text: `the pages of a live list may have ${LIVE_LIMITS.joinedBytesMax} bytes and ${LIVE_LIMITS.joinedUnitsMax} units of work together`,
+});
 
-/** A query of one key. */
+/** A query of one key. Its operations run in one state. */
 export interface AskedQuery {
   readonly client: Digest;
-  readonly operation: Uint8Array;
-  /** The digest of the operation. */
-  readonly subject: Digest;
+  readonly operations: readonly Uint8Array[];
+  /** As {@link subjectOf}. */
+  readonly subject: string;
 }
+
+/** Names the operations of a query. The mark keeps one operation from posing as several. */
+export function subjectOf(operations: readonly Uint8Array[], hash: Hash): string {
+  const digests = operations.map((operation) => hash(operation));
+  return joinedDigest(digests, hash) + (digests.length === 1 ? "" : "*");
+}
+
+/** The outcome of one operation. */
+export interface Piece {
+  readonly digest: Digest;
+  /** The encoded outcome, or no bytes if the replica no longer has it. */
+  readonly bytes: Uint8Array;
+}
+
+type AskedOperation = Omit<AskedQuery, "operations"> & { readonly operation: Uint8Array };
 
 /** Watchers that keep a result current. */
 export interface Follower {
@@ -31,8 +54,8 @@ export interface Follower {
   onOutdated(): void;
 }
 
-/** The outcome of one run, which holds until something that the run has read is written. */
-export class SharedResult {
+/** The outcomes of a query, which hold until something that their runs have read is written. */
+export class SharedResult implements Follower {
   /** Whose limits the record of the run's reads uses. */
   readonly caller: Digest;
   /** The parts of its caller that the run has read. */
@@ -41,17 +64,44 @@ export class SharedResult {
   functionName: string | undefined;
   /** As {@link nameOf}. */
   name = "";
+  /** The `joinedDigest` of the pieces. */
   digest: Digest = NEEDS_SLOT;
   isOk = false;
-  /** The encoded outcome while the cache has it. */
+  /** The encoded outcome of a single operation, while the cache has it. */
   bytes: Uint8Array = NO_BYTES;
+  /** One for each operation. */
+  pieces: readonly Piece[] = [this];
+  /** The results that a result of several operations follows. */
+  sources: SharedResult[] | undefined;
   units = 0;
+  /** Unlike `units`, equal at all replicas. */
+  countedUnits = 0;
   /** What the record of the run's reads counts in the cache. */
   recordBytes = 0;
   readonly followers: Set<Follower> = new Set();
 
   constructor(caller: Digest) {
     this.caller = caller;
+  }
+
+  onOutdated(): void {
+    for (const follower of this.followers) follower.onOutdated();
+  }
+}
+
+/** A result of several operations. It is outdated with the first of its sources, and then follows none. */
+class JoinedResult extends SharedResult {
+  override sources: SharedResult[] = [];
+  readonly #leaveSources: () => void;
+
+  constructor(caller: Digest, leaveSources: () => void) {
+    super(caller);
+    this.#leaveSources = leaveSources;
+  }
+
+  override onOutdated(): void {
+    this.#leaveSources();
+    super.onOutdated();
   }
 }
 
@@ -83,6 +133,7 @@ export class SharedResults {
   /** For each recent operation, a bit for each combination of parts that its runs have read. */
   readonly #recent = new BoundedMap<Digest, number>(LIVE_LIMITS.recentOperations);
   #cachedBytes = 0;
+  #runs = 0;
   #hasObserver = false;
 
   constructor(options: SharedResultsOptions) {
@@ -94,7 +145,7 @@ export class SharedResults {
     this.#sharesSingleReads = isObserved && service.readsWithSlot?.verified !== true;
     this.#dependencies = new Dependencies(isObserved, (result) => {
       this.#uncache(result);
-      for (const follower of result.followers) follower.onOutdated();
+      result.onOutdated();
     });
     // A service may outlast the replica of an epoch.
     service.state.observe?.(undefined);
@@ -113,12 +164,27 @@ export class SharedResults {
       this.#recent.set(subject, 0);
       return runner.runBorrowed(operation, client);
     }
-    const { bytes } = this.resultFor({ client, operation, subject }, caller);
+    const { bytes } = this.#resultOf({ client, operation, subject }, caller);
     return bytes.length === 0 ? null : decodeOutcome(bytes);
   }
 
-  /** The present result. The runner's `work` is that of its run, or zero if there was none. */
+  /** The present result. The caller must pass it to {@link settle} when it has followed and sent it. */
   resultFor(query: AskedQuery, caller: Caller): SharedResult {
+    const { client, operations, subject } = query;
+    if (operations.length !== 1) return this.#join(query, caller);
+    return this.#resultOf({ client, operation: operations[0] as Uint8Array, subject }, caller);
+  }
+
+  /** From now on, a result of several operations has only the bytes that the cache has. */
+  settle(result: SharedResult): void {
+    const { sources, pieces } = result;
+    if (sources === undefined) return;
+    result.pieces = pieces.map((piece, at) => sources[at] ?? piece);
+    if (result.followers.size === 0) this.#releaseSources(result);
+  }
+
+  /** The runner's `work` is that of the run, or zero if there was none. */
+  #resultOf(query: AskedOperation, caller: Caller): SharedResult {
     this.#options.runner.work.units = 0;
     const combinations = this.#recent.get(query.subject) ?? 0;
     for (let parts = 0; combinations >> parts > 0; parts += 1) {
@@ -135,8 +201,9 @@ export class SharedResults {
 
   release(result: SharedResult, follower: Follower): void {
     result.followers.delete(follower);
-    if (result.followers.size === 0 && this.#cache.get(result.name) !== result)
-      this.#dependencies.forget(result);
+    if (result.followers.size > 0) return;
+    if (result.sources !== undefined) this.#releaseSources(result);
+    else if (this.#cache.get(result.name) !== result) this.#dependencies.forget(result);
   }
 
   /** Called after each executed entry. */
@@ -156,9 +223,42 @@ export class SharedResults {
     this.#dependencies.onReplaced();
   }
 
-  #run({ client, operation, subject }: AskedQuery, caller: Caller): SharedResult {
+  /** Makes a result from the shared results of its operations, so only those run whose data has changed. */
+  #join({ client, operations, subject }: AskedQuery, caller: Caller): SharedResult {
+    const { hash } = this.#options;
+    const joined = new JoinedResult(caller.caller, () => this.#releaseSources(joined));
+    const pieces: Piece[] = [];
+    let bytes = 0;
+    for (const operation of operations) {
+      if (joined.countedUnits >= LIVE_LIMITS.joinedUnitsMax || bytes >= LIVE_LIMITS.joinedBytesMax) break;
+      const runs = this.#runs;
+      const source = this.#resultOf({ client, operation, subject: hash(operation) }, caller);
+      source.followers.add(joined);
+      joined.sources.push(source);
+      // A later run can push these bytes out of the cache.
+      pieces.push({ digest: source.digest, bytes: source.bytes });
+      bytes += source.bytes.length;
+      joined.parts |= source.parts;
+      joined.functionName ??= source.functionName;
+      joined.countedUnits += source.countedUnits;
+      joined.units += PIECE_UNITS + (this.#runs === runs ? 0 : source.units);
+    }
+    const refused = { digest: hash(BEYOND_LIMITS), bytes: BEYOND_LIMITS };
+    joined.pieces = operations.map((_, at) => pieces[at] ?? refused);
+    joined.name = nameOf(subject, caller, joined.parts);
+    const digests = joined.pieces.map(({ digest }) => digest);
+    if (!digests.includes(NEEDS_SLOT)) joined.digest = joinedDigest(digests, hash);
+    return joined;
+  }
+
+  #releaseSources(result: SharedResult): void {
+    for (const source of result.sources ?? []) this.release(source, result);
+  }
+
+  #run({ client, operation, subject }: AskedOperation, caller: Caller): SharedResult {
     const { runner, hash } = this.#options;
     const result = new SharedResult(caller.caller);
+    this.#runs += 1;
     this.#observe(true);
     // A query that is refused before its run must not get the name of the one before.
     runner.work.usage = undefined;
@@ -175,6 +275,7 @@ export class SharedResults {
       result.bytes = encodeOutcome(outcome);
       result.digest = hash(result.bytes);
     }
+    result.countedUnits = RUN_UNITS + runner.work.units;
     result.recordBytes = CACHED_READ_BYTES * Math.min(readCount, LIVE_LIMITS.readsMax);
     const ownUnits = readCount * WORK.read + result.bytes.length / WORK.decodedBytesPerUnit;
     result.units = Math.ceil(
