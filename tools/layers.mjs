@@ -99,7 +99,7 @@ export const replicaSubfolders = {
   execution: ["invocation", "time"],
   intake: ["gate"],
   checkpoints: ["transfer", "forms"],
-  reads: ["unanimous", "live"],
+  reads: ["served", "certified", "unanimous", "barriers", "live", "gateway"],
 };
 
 /** A part of core/service may import these parts and no other. Each names only parts above it. */

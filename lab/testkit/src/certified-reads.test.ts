@@ -2,7 +2,7 @@ import { type Digest, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import { FOLLOW_LIMITS } from "@destiny/core/replica/reads/followed-read";
+import { FOLLOW_LIMITS } from "@destiny/core/replica/reads/certified/followed-read";
 import {
   ALL_EVENTS,
   decodeEventPage,

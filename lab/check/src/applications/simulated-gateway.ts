@@ -3,9 +3,13 @@ import { Random } from "@destiny/core/kernel/random";
 import { encodeGet } from "@destiny/core/key-value/plain-operations";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import { drivenQueries } from "@destiny/core/replica/machine/driven";
-import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
-import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
-import { READ_TICK_MILLIS, type ReadResult, StateReads } from "@destiny/core/replica/reads/state-reads";
+import type { OnOrdered } from "@destiny/core/replica/reads/barriers/barrier-finder";
+import type { QuerySource } from "@destiny/core/replica/reads/gateway/state-queries";
+import {
+  READ_TICK_MILLIS,
+  type ReadResult,
+  StateReads,
+} from "@destiny/core/replica/reads/gateway/state-reads";
 import type { PollSource } from "@destiny/core/replica/reads/unanimous/polls";
 import type { Replica } from "@destiny/core/replica/replica";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";

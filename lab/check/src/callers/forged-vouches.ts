@@ -123,7 +123,7 @@ export class VouchForger {
 
   #advance(asked: Asked): void {
     this.#atCorrectMembers((voucher, member) => {
-      const seq = this.#harness.replica(member).queries.executedParts?.slot ?? 0;
+      const seq = this.#harness.replica(member).reads.executedParts?.slot ?? 0;
       voucher.again(new VouchAgain({ ...asked, seq, entry: 0 }));
     });
   }
@@ -132,8 +132,8 @@ export class VouchForger {
     const harness = this.#harness;
     for (let member = 0; member < harness.faults.n; member += 1) {
       if (harness.faulty.has(member) || !harness.serves(member)) continue;
-      harness.step(member, ({ queries }) => {
-        const voucher = queries.unanimous?.voucher;
+      harness.step(member, ({ reads }) => {
+        const voucher = reads.unanimous?.voucher;
         if (voucher !== undefined) act(voucher, member);
         voucher?.signReady();
       });

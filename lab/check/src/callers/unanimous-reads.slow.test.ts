@@ -173,14 +173,14 @@ test("a read under way ends with its signal, and with its client", async () => {
 
 test("a member that orders but does not vouch delays only the first read", async () => {
   const { sites, client, cluster } = await start();
-  Object.assign(cluster.replica(2).queries.unanimous ?? {}, { receive() {} });
+  Object.assign(cluster.replica(2).reads.unanimous ?? {}, { receive() {} });
   expect(await sites.roundTrips(() => get(client))).toBeLessThan(10);
   for (let i = 0; i < 4; i += 1) expect(await sites.roundTrips(() => get(client))).toBeLessThanOrEqual(3);
 });
 
 test("a read that waits behind a command is not also run as a probe", async () => {
   const { client, cluster, run, wait } = await start();
-  Object.assign(cluster.replica(2).queries.unanimous ?? {}, { receive() {} });
+  Object.assign(cluster.replica(2).reads.unanimous ?? {}, { receive() {} });
   await run(() => get(client).then(() => wait(5_000)));
   const opened = [0, 1, 2].map((id) => vi.spyOn(cluster.replica(id).reads, "open"));
   const probes = (): number => opened.flatMap(({ mock }) => mock.calls).length;

@@ -5,7 +5,7 @@ import {
   attachmentsOf,
   type ReplicaAttachments,
 } from "@destiny/core/replica/attachments/replica-attachments";
-import { StateQueries } from "@destiny/core/replica/reads/state-queries";
+import { ServedState } from "@destiny/core/replica/reads/served/served-state";
 import { OnwardChain } from "@destiny/node/host/attachments/onward-chain";
 import { TransferAnswers } from "@destiny/node/host/attachments/transfer-answers";
 import { Uploads } from "@destiny/node/host/attachments/uploads";
@@ -75,7 +75,7 @@ function epochOf({ name, replay }: KeepingMachine): object {
 }
 
 function attachmentsAt({ options, state, seq }: Stage): ReplicaAttachments {
-  const replica = { state, orderer: { executed: seq }, checkpointer: { transfer: null } };
-  const queries = new StateQueries({ ...options, ...replica } as never);
-  return attachmentsOf(state, queries, undefined as never) as ReplicaAttachments;
+  const progress = { orderer: { executed: seq }, checkpointer: { transfer: null } };
+  const served = new ServedState(options as never, state, progress as never);
+  return attachmentsOf(state, served, undefined as never) as ReplicaAttachments;
 }

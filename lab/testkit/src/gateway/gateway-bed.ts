@@ -3,7 +3,7 @@ import { CursorTooOldError, ReadRefusedError } from "@destiny/client/client-erro
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { ReadSource } from "@destiny/core/replica/base/read-source";
-import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import type { QuerySource } from "@destiny/core/replica/reads/gateway/state-queries";
 import {
   type ChangeRequest,
   decodeChangeQuestion,

@@ -8,7 +8,7 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { defaultParameters, type Parameters } from "@destiny/core/parameters";
 import { START } from "@destiny/core/replica/base/order-position";
-import { StateQueries } from "@destiny/core/replica/reads/state-queries";
+import { ReadRouter } from "@destiny/core/replica/reads/read-router";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeOutcome, OutcomeCode } from "@destiny/core/wire/clients/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -114,21 +114,25 @@ test.each([
     const outbox = { push: (effect: Effect) => void (effect.type === "answer" && effect.deliver()) };
     const port = new Port(outbox, ROOT);
     const reply = vi.fn();
-    new StateQueries({
+    const context = {
       self: 0,
       faults: FaultModel.hybrid(3),
       parameters: defaultParameters(3),
       hash: digestOf,
-      state,
       service: diary,
+      clientPolicy: { type: "open" },
       outbox,
       port,
       jobs: new Jobs(port),
       clock: () => clock,
+    } as const;
+    const progress = {
       orderer: { executed: 1 },
       checkpointer: { transfer: null },
       status: { isConfirmed: true },
-    }).open({ caller: keyOf("reader"), operation: QUERY, after: START, isLocal, reply });
+    };
+    const { queries } = new ReadRouter(context, state, progress);
+    queries.open({ caller: keyOf("reader"), operation: QUERY, after: START, isLocal, reply });
     expect(reply.mock.calls).toEqual([[needsSlot ? null : expect.anything()]]);
   },
 );

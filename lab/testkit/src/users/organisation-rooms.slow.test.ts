@@ -18,7 +18,7 @@ import { LiveFeeds } from "@destiny/core/replica/reads/live/live-feeds";
 import { SharedResults } from "@destiny/core/replica/reads/live/shared-results";
 import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
 import { UnanimousReads } from "@destiny/core/replica/reads/unanimous/unanimous-reads";
-import { WaitingReads } from "@destiny/core/replica/reads/waiting-reads";
+import { WaitingReads } from "@destiny/core/replica/reads/certified/waiting-reads";
 import { Replica } from "@destiny/core/replica/replica";
 import { LateProofs } from "@destiny/core/replica/replies/late-proofs";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";

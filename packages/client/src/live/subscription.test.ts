@@ -1,5 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
-import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
+import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
 import { encodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
+import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
 import type { Hint } from "@destiny/core/wire/clients/live-messages";
 import type { PushedHint } from "@destiny/core/wire/clients/push-messages";
 import { decodeOutcome, encodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";

@@ -1,4 +1,4 @@
-import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
+import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
 import { LIVE_QUERY_BYTES_MAX } from "@destiny/core/wire/clients/live-messages";
 import { OutcomeCode, RefusalCode } from "@destiny/core/wire/clients/reply";
 import { toHex } from "@destiny/core/wire/hex";

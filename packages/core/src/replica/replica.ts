@@ -37,8 +37,7 @@ import type { RequestHandler } from "./intake/request-handler.ts";
 import type { ClientBalancer } from "./peers/client-balancer.ts";
 import { Silence } from "./peers/silence.ts";
 import type { StatusExchange } from "./peers/status-exchange.ts";
-import type { CertifiedReads } from "./reads/certified-reads.ts";
-import type { StateQueries } from "./reads/state-queries.ts";
+import { ReadRouter } from "./reads/read-router.ts";
 import type { ExecutionProofs } from "./replies/execution-proofs.ts";
 import { provable } from "./state/events/restricted-reads.ts";
 import {
@@ -50,9 +49,7 @@ import {
   createHandler,
   createMemoryCheck,
   createOrderer,
-  createQueries,
   createReadmission,
-  createReads,
   createState,
   createStatusExchange,
 } from "./wiring/create-parts.ts";
@@ -74,10 +71,8 @@ export type { ReplicaOptions, ReplicaStatus };
  * `ExecutionProofs` certifies the results, `Responder` replies, and `Checkpointer` takes checkpoints.
  */
 export class Replica {
-  /** Serves the certified reads of clients. */
-  readonly reads: CertifiedReads;
-  /** Answers the queries of this machine's gateway from the state. */
-  readonly queries: StateQueries;
+  /** Serves the reads that need no slot: those of clients, and those of this machine's gateway. */
+  readonly reads: ReadRouter;
   /** Makes and sends the notices for clients. */
   readonly notices: ClientNotices;
   readonly attachments: ReplicaAttachments;
@@ -140,8 +135,7 @@ export class Replica {
       window: batches.window,
     });
     const status = createStatusExchange(context, { orderer, silence, checkpointer });
-    const queries = createQueries(context, state, { orderer, checkpointer, status });
-    const reads = createReads(context, state, { queries });
+    const reads = new ReadRouter(context, state, { orderer, checkpointer, status });
 
     this.#orderer = orderer;
     this.#proofs = proofs;
@@ -151,11 +145,10 @@ export class Replica {
     this.#batches = batches;
     this.#status = status;
     this.notices = notices;
-    this.queries = queries;
     this.reads = reads;
     this.gate = handler.gate;
     this.time = state.time;
-    this.attachments = attachmentsOf(state, queries, clock);
+    this.attachments = attachmentsOf(state, reads.served, clock);
     this.#readmission = createReadmission(context, state);
     this.#work = new CheckpointWork(
       context.parameters.checkpointBytes,
@@ -291,7 +284,7 @@ export class Replica {
   onLinkDown(peer: ReplicaId): void {
     if (this.#state.epoch.hasEnded) return;
     this.#status.onLinkDown(peer);
-    this.reads.unanimous?.collector?.onLinkDown(peer);
+    this.reads.onLinkDown(peer);
     this.#pump.run();
   }
 
@@ -318,14 +311,14 @@ export class Replica {
       cache: this.#checkpointer.cache,
       queuedBytes: this.#handler.queuedBytes,
       lag: this.#memory?.withholds === true ? null : this.#status.lag,
-      isCurrent: this.queries.isCurrent,
+      isCurrent: this.reads.served.isCurrent,
       peers: this.#status.peers,
       transfer: this.#checkpointer.transfer,
       transfers: this.#transferCount,
       time: this.#clock.status,
       epoch: this.#epochs.status,
       instances: this.#orderer.status(),
-      watched: this.queries.live.counts,
+      watched: this.reads.live.counts,
     };
   }
 
@@ -341,7 +334,6 @@ export class Replica {
       clock: this.#clock,
       epochs: this.#epochs,
       reads: this.reads,
-      queries: this.queries,
       transit: this.#context.transit,
     });
   }
@@ -359,7 +351,6 @@ export class Replica {
       checkpointer: this.#checkpointer,
       work: this.#work,
       reads: this.reads,
-      queries: this.queries,
       notices: this.notices,
       balancer: this.#balancer,
       clock: this.#clock,
@@ -383,8 +374,7 @@ export class Replica {
     this.#proofs.retire(seq);
     this.#proofs.startFrom(seq);
     this.#handler.onInstalled();
-    this.reads.unanimous?.onInstalled();
-    this.queries.results.onInstalled();
+    this.reads.onInstalled();
   }
 
   #onTimer(timer: TimerId): void {

@@ -4,14 +4,14 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import { asError } from "@destiny/core/kernel/thrown";
 import { type OrderPosition, START } from "@destiny/core/replica/base/order-position";
 import type { RunObserver } from "@destiny/core/replica/base/request-observer";
-import type { OnOrdered } from "@destiny/core/replica/reads/barrier-finder";
-import type { StateAnswer } from "@destiny/core/replica/reads/state-queries";
+import type { OnOrdered } from "@destiny/core/replica/reads/barriers/barrier-finder";
+import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
 import {
   READ_TICK_MILLIS,
   type ReadResult,
   StateReads,
   type StateReadsOptions,
-} from "@destiny/core/replica/reads/state-reads";
+} from "@destiny/core/replica/reads/gateway/state-reads";
 import { sourceOf } from "@destiny/system/network/source";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import { HttpError, RETRY_HEADERS } from "../http/http-error.ts";

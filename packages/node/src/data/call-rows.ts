@@ -1,5 +1,5 @@
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
-import type { ExecutedParts } from "@destiny/core/replica/reads/state-queries";
+import type { ExecutedParts } from "@destiny/core/replica/reads/read-router";
 import { decodeEvent } from "@destiny/core/replica/state/events/event-questions";
 import { callIdOf } from "@destiny/core/service/interface/call-id";
 import { decodeFailure, type Failure, numberOfFailure } from "@destiny/core/service/interface/failures";

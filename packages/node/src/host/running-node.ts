@@ -6,7 +6,8 @@ import { asError } from "@destiny/core/kernel/thrown";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { DiskPorts, MachinePorts, Role, RunStart } from "@destiny/core/replica/machine/machine-ports";
 import { MachineSteps } from "@destiny/core/replica/machine/machine-steps";
-import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
+import type { QuerySource } from "@destiny/core/replica/reads/gateway/state-queries";
+import type { ExecutedParts } from "@destiny/core/replica/reads/read-router";
 import { Replica } from "@destiny/core/replica/replica";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
@@ -164,7 +165,7 @@ export class RunningNode implements RunningReplica {
 
   get executedParts(): ExecutedParts | null {
     const { replica, isStopped } = this.#run.driver;
-    return replica instanceof Replica && !isStopped ? replica.queries.executedParts : null;
+    return replica instanceof Replica && !isStopped ? replica.reads.executedParts : null;
   }
 
   get ports(): { mesh: number; client: number } {

@@ -1,7 +1,8 @@
 import type { EpochSource } from "@destiny/client/epochs/epoch-messages";
 import type { ProvenEntry } from "@destiny/core/replica/checkpoints/proven-entry";
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
-import type { ExecutedParts, QuerySource } from "@destiny/core/replica/reads/state-queries";
+import type { QuerySource } from "@destiny/core/replica/reads/gateway/state-queries";
+import type { ExecutedParts } from "@destiny/core/replica/reads/read-router";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import type { CallTimer } from "../observability/call-timer.ts";
 import type { NodeStatus } from "../observability/node-status.ts";

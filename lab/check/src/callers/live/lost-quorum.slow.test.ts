@@ -61,8 +61,7 @@ async function market(protocol: string, n: number) {
   /** Loses the messages between replicas that the rule selects. No connection closes. */
   const drop = (rule: (parcel: Parcel) => boolean) => cluster.world.network.drop(betweenReplicas(rule));
   const alive = () => cluster.replicas.filter((self) => cluster.alive(self));
-  const watched = () =>
-    alive().filter((self) => [...cluster.replica(self).queries.live.audiences].length > 0);
+  const watched = () => alive().filter((self) => [...cluster.replica(self).reads.live.audiences].length > 0);
   const current = () => alive().filter((self) => cluster.replica(self).status().isCurrent);
   const slots = () => alive().map((self) => cluster.replica(self).status().executed);
   void set(1);
@@ -128,7 +127,7 @@ test.each(["dqpbft", "destiny"])("%s: a liar does not keep a cut-off replica cur
 
   // The liar votes with the others. Its feed goes on with signs of life alone, and its peer hears of no write.
   const { executed } = cluster.replica(cut).status();
-  cluster.replica(liar).queries.results.onExecuted = () => undefined;
+  cluster.replica(liar).reads.results.onExecuted = () => undefined;
   scene.drop(({ from, to }) => from === cut || to === cut);
   const lie = (): void => {
     const status = new Status({ executed, stable: 0, decided: [], views: [] });

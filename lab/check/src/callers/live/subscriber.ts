@@ -109,7 +109,7 @@ function originOf({
 /** Counts the results that replicas now keep for several keys, and those that depend on the caller. */
 export function countAudiences({ newest, tally }: EpochCluster): void {
   for (const self of newest.replicas.filter((each) => newest.serves(each))) {
-    for (const { watchers, parts, result } of newest.replica(self).queries.live.audiences) {
+    for (const { watchers, parts, result } of newest.replica(self).reads.live.audiences) {
       if (result === undefined) continue;
       if (new Set([...watchers].map(({ client }) => client)).size > 1) tally.add("audiences: shared");
       if (parts !== 0) tally.add("audiences: personal");

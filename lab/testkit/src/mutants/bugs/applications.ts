@@ -152,7 +152,7 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-read-joins-barrier": {
     title: "lets a read join a barrier that is already in flight",
     source: READS,
-    file: "packages/core/src/replica/reads/read-barriers.ts",
+    file: "packages/core/src/replica/reads/barriers/read-barriers.ts",
     find: "const reads = this.#take();\n    const found: OnFound = (result, reason) => {",
     replace: "const found: OnFound = (result, reason) => { const reads = this.#take();",
     test: [GATEWAY_TESTS, "a read does not use an earlier"],
@@ -175,16 +175,16 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "applications-read-before-barrier": {
     title: "answers a read when its barrier is answered, although the replica has not executed the barrier",
     source: READS,
-    file: "packages/core/src/replica/reads/state-reads.ts",
+    file: "packages/core/src/replica/reads/gateway/state-reads.ts",
     find: "pending.after = barrier;",
     oracle: "S12 linearizability",
   },
   "applications-read-before-token": {
     title: "answers a local read one slot before the write that its token names",
     source: READS,
-    file: "packages/core/src/replica/reads/state-queries.ts",
-    find: "position.seq <= this.#finishedSlot ||",
-    replace: "position.seq <= this.#finishedSlot + 1 ||",
+    file: "packages/core/src/replica/reads/served/served-state.ts",
+    find: "position.seq <= this.finishedSlot ||",
+    replace: "position.seq <= this.finishedSlot + 1 ||",
     oracle: "S12 linearizability",
   },
 }).map((bug) => ({ ...bug, applications: true }));

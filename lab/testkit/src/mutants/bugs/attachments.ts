@@ -136,7 +136,7 @@ export const ATTACHMENT_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "attachments-change-erases": {
     title: "calls an attachment erased while the epoch changes, as 0.8.0 does",
-    file: `${REPLICA}/reads/state-queries.ts`,
+    file: `${REPLICA}/reads/served/served-state.ts`,
     find: "!this.hasReached(START)) return undefined;",
     replace: '!this.hasReached(START)) return "erased";',
     ...CAMPAIGN,

@@ -66,7 +66,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "live-feed-outlasts-roles": {
     title: "keeps a watcher in its audience when its roles change",
     source: LIVE,
-    file: "packages/core/src/replica/reads/state-queries.ts",
+    file: "packages/core/src/replica/reads/read-router.ts",
     find: "if (!isOnlyRenewed) this.live.onKeyChanged(key);",
     test: ["lab/testkit/src/users/replicas.test.ts", "a live feed outlasts a renewal"],
   },

@@ -9,8 +9,8 @@ export const LOST_QUORUM_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "current-without-quorum": {
     title: "keeps feeds at a replica that hears no peer",
     source: SOURCE,
-    file: "packages/core/src/replica/reads/state-queries.ts",
-    find: " && this.#options.status.isConfirmed",
+    file: "packages/core/src/replica/reads/served/served-state.ts",
+    find: " && this.#progress.status.isConfirmed",
     test: [SIMULATIONS, "all watchers are stale without a quorum"],
   },
   "current-by-one-peer": {

@@ -167,14 +167,14 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "read-share-without-budget": {
     title: "answers any number of a peer's questions",
     source: READS,
-    file: "packages/core/src/replica/reads/read-signer.ts",
+    file: "packages/core/src/replica/reads/certified/read-signer.ts",
     find: "if (!this.#budget.allows(peer)) return false;",
     test: ["lab/testkit/src/certified-reads.test.ts", "questions without an answer use up"],
   },
   "read-share-vetoes": {
     title: "gives up a read when a peer names another answer: one liar stops all readers",
     source: READS,
-    file: "packages/core/src/replica/reads/read-collector.ts",
+    file: "packages/core/src/replica/reads/certified/read-collector.ts",
     find: "return this.#options.port.report(from, Misbehaviour.WrongResult);",
     replace: "return this.#endCollection(collection, null);",
     test: ["lab/testkit/src/certified-reads.test.ts", "is counted, and the other peer's share serves"],

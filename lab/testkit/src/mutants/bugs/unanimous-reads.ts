@@ -37,7 +37,7 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "vouches after a restart without a barrier",
     source,
     file: `${REPLICA}/unanimous/voucher.ts`,
-    find: "restart: !runs.check(self, runId),",
+    find: "restart: !this.#runs.check(self, runId),",
     oracle: "S12 linearizability",
   },
   "unanimous-unconfirmed-revision": {
@@ -97,14 +97,14 @@ export const UNANIMOUS_READ_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "unanimous-after-the-end": {
     title: "vouches after the end of its epoch, and during a state transfer",
     source,
-    file: `${REPLICA}/state-queries.ts`,
-    find: "          this.hasReached(START) &&\n",
+    file: `${REPLICA}/served/served-state.ts`,
+    find: "      this.hasReached(START) &&\n",
     oracle: "S12 linearizability",
   },
   "unanimous-other-epoch": {
     title: "vouches for a bundle of another epoch",
     source,
-    file: `${REPLICA}/state-queries.ts`,
+    file: `${REPLICA}/served/served-state.ts`,
     find: "epoch === state.epoch.number &&",
     oracle: "S12 linearizability",
   },

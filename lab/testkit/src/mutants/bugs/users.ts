@@ -61,7 +61,7 @@ export const USER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   },
   "users-read-as-stranger": {
     title: "vouches for a user's read as a stranger's while the certificate is withheld",
-    file: `${REPLICA}/reads/state-queries.ts`,
+    file: `${REPLICA}/reads/served/served-state.ts`,
     find: "state.users.actsAs(caller, expected)",
     replace: "(!state.users.keys.get(caller) || state.users.actsAs(caller, expected))",
     ...JUDGED,

@@ -1,8 +1,9 @@
 import type { Digest } from "../../kernel/ids.ts";
+import { type OrderPosition, START } from "../base/order-position.ts";
 import type { ClockReader } from "../clock/clock-reader.ts";
 import type { DownloadRefusal } from "../execution/attachment-runner.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
-import type { StateQueries } from "../reads/state-queries.ts";
+import type { ServedState } from "../reads/served/served-state.ts";
 import { isGone } from "../state/attachments/attachment-records.ts";
 import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 
@@ -10,7 +11,7 @@ import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
 export interface ReplicaAttachments {
   readonly table: AttachmentTable;
   /** The last position that the state includes. Null while the state is known to be out of date. */
-  position(): StateQueries["servedPosition"];
+  position(): OrderPosition | null;
   /** Whether this key may call the cluster now. */
   admits(key: Digest): boolean;
   /** The user of a certified key, and otherwise the key. */
@@ -28,21 +29,21 @@ export interface ReplicaAttachments {
 /** Connects the table of attachments with the parts that answer queries and submit reports. */
 export function attachmentsOf(
   { attachments: table, users }: ExecutionState,
-  queries: StateQueries,
+  served: ServedState,
   clock: ClockReader,
 ): ReplicaAttachments {
   const callerOf = (key: Digest): Digest => users.callerOf(key);
   return {
     table,
     callerOf,
-    position: () => queries.servedPosition,
-    admits: (key) => queries.admits(key),
+    position: () => (served.hasReached(START) ? served.latestPosition : null),
+    admits: (key) => served.admits(key),
     mayUpload(key, id) {
       const record = table.get(id);
-      return record?.uploader === callerOf(key) && !isGone(record) && queries.admits(key);
+      return record?.uploader === callerOf(key) && !isGone(record) && served.admits(key);
     },
-    refusalOfDownload: (key, id) => queries.refusalOfDownload(key, id),
+    refusalOfDownload: (key, id) => served.refusalOfDownload(key, id),
     report: (ids, repeats) => clock.reportHeld(ids, repeats),
-    whenDurable: (deliver) => queries.whenDurable(deliver),
+    whenDurable: (deliver) => served.whenDurable(deliver),
   };
 }

@@ -1,4 +1,4 @@
-import type { QuerySource } from "../reads/state-queries.ts";
+import type { QuerySource } from "../reads/gateway/state-queries.ts";
 import type { Replica } from "../replica.ts";
 
 /** The methods of a replica that a driver calls. Tests substitute other implementations. */
@@ -15,23 +15,22 @@ export type Driven = Pick<
   | "start"
   | "announce"
 > &
-  Partial<
-    Pick<Replica, "admits" | "onLinkDown" | "inquire" | "reads" | "queries" | "sayReady" | "submitAll">
-  >;
+  Partial<Pick<Replica, "admits" | "onLinkDown" | "inquire" | "reads" | "sayReady" | "submitAll">>;
 
 /**
  * A replica's queries of its state, with each change passed through the driver's `step`; null if it answers
  * none.
  */
 export function drivenQueries(
-  { queries }: Pick<Driven, "queries">,
+  { reads }: Pick<Driven, "reads">,
   step: (event: () => void) => void,
 ): QuerySource | null {
-  if (queries === undefined) return null;
-  const polls = queries.unanimous?.polls;
+  if (reads === undefined) return null;
+  const { served, queries } = reads;
+  const polls = reads.unanimous?.polls;
   return {
-    admits: (caller) => queries.admits(caller),
-    hasReached: (position) => queries.hasReached(position),
+    admits: (caller) => served.admits(caller),
+    hasReached: (position) => served.hasReached(position),
     open: (query) => step(() => queries.open(query)),
     cancel: (query) => step(() => queries.cancel(query)),
     polls: polls && {

@@ -17,8 +17,6 @@ import { RequestHandler } from "../intake/request-handler.ts";
 import { ClientBalancer } from "../peers/client-balancer.ts";
 import type { Silence } from "../peers/silence.ts";
 import { StatusExchange } from "../peers/status-exchange.ts";
-import { CertifiedReads } from "../reads/certified-reads.ts";
-import { StateQueries } from "../reads/state-queries.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 import type { ReplicaContext } from "./replica-context.ts";
 import type { ReplicaOptions } from "./replica-options.ts";
@@ -35,7 +33,6 @@ interface Parts {
   readonly clock: ClockReader;
   readonly notices: ClientNotices;
   readonly status: StatusExchange;
-  readonly queries: StateQueries;
 }
 
 /** Null if the driver cannot start from an old copy of its data. The check uses the driver's own outbox. */
@@ -226,50 +223,6 @@ export function createEpochs(
     awaitsProofs: () => proofs.waiting,
     tell: (news) => outbox.push({ type: "epoch", news }),
   });
-}
-
-export function createQueries(
-  context: ReplicaContext,
-  state: ExecutionState,
-  { orderer, checkpointer, status }: Pick<Parts, "orderer" | "checkpointer" | "status">,
-): StateQueries {
-  const { self, faults, hash, parameters, outbox, port, jobs, clientPolicy, callerOf } = context;
-  const { service, explainsFailures, onCall, onUserCall, clock, readCounts, runId, keyAgreement } = context;
-  return new StateQueries({
-    self,
-    faults,
-    hash,
-    parameters,
-    outbox,
-    port,
-    jobs,
-    clientPolicy,
-    callerOf,
-    service,
-    explainsFailures,
-    onCall,
-    onUserCall,
-    clock,
-    readCounts,
-    runId,
-    keyAgreement,
-    state,
-    orderer,
-    checkpointer,
-    status,
-  });
-}
-
-export function createReads(
-  { self, faults, hash, port, jobs, links, clientPolicy, callerOf, readCounts }: ReplicaContext,
-  { users, sources }: ExecutionState,
-  { queries: { live, unanimous } }: Pick<Parts, "queries">,
-): CertifiedReads {
-  return new CertifiedReads(
-    { self, faults, hash, port, jobs, links, clientPolicy, callerOf, readCounts, users, live },
-    sources,
-    unanimous,
-  );
 }
 
 /** Undefined if the driver does not measure its links, or if one replica proposes all commands. */

@@ -7,8 +7,7 @@ import { HELP_TIMER } from "../base/root-timers.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ClockReader } from "../clock/clock-reader.ts";
 import type { Epochs } from "../epochs/epochs.ts";
-import type { CertifiedReads } from "../reads/certified-reads.ts";
-import type { StateQueries } from "../reads/state-queries.ts";
+import type { ReadRouter } from "../reads/read-router.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 
 /** The parts of a replica that have work to do after an event. */
@@ -24,8 +23,7 @@ export interface PumpOptions {
   readonly proofs: ExecutionProofs;
   readonly clock: ClockReader;
   readonly epochs: Epochs;
-  readonly reads: CertifiedReads;
-  readonly queries: StateQueries;
+  readonly reads: ReadRouter;
   readonly history: HistoryObserver | undefined;
 }
 
@@ -68,7 +66,7 @@ export class Pump {
 
   /** Runs after an event that may concern any part. */
   run(): void {
-    const { orderer, batches, checkpointer, proofs, clock, epochs, reads, queries, history } = this.#parts;
+    const { orderer, batches, checkpointer, proofs, clock, epochs, reads, history } = this.#parts;
     this.#hasExecuted = false;
     checkpointer.settle();
     orderer.propose(batches);
@@ -77,8 +75,6 @@ export class Pump {
     this.#finishedSlot = orderer.executed;
     history?.onFinished(this.#finishedSlot);
     reads.proceed();
-    queries.proceed();
-    reads.unanimous?.proceed();
     if (this.#isHelpTimerSet || !(proofs.waiting || checkpointer.waiting)) return;
     this.#isHelpTimerSet = true;
     const { port, helpDelay, transit } = this.#parts;

@@ -17,7 +17,7 @@ import type { ClockWitness } from "../clock/clock-witness.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
 import type { TimedBatches } from "../intake/timed-batches.ts";
 import type { StatusExchange } from "../peers/status-exchange.ts";
-import type { CertifiedReads } from "../reads/certified-reads.ts";
+import type { ReadRouter } from "../reads/read-router.ts";
 import { isUnanimousMessage } from "../reads/unanimous/unanimous-reads.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 
@@ -26,7 +26,7 @@ export interface RootHandlers {
   readonly proofs: ExecutionProofs;
   readonly status: StatusExchange;
   readonly handler: RequestHandler;
-  readonly reads: CertifiedReads;
+  readonly reads: ReadRouter;
   readonly witness: ClockWitness;
   readonly timed: TimedBatches;
 }
@@ -59,14 +59,12 @@ export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandl
   else if (message instanceof ClockAsk) parts.witness.onAsk(from, message);
   else if (message instanceof ClockAnswer) parts.timed.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
-  else if (isReadMessage(message)) parts.reads.receive(from, message);
-  else if (isUnanimousMessage(message)) parts.reads.unanimous?.receive(from, message);
   else if (message instanceof ResultsAsk) parts.proofs.comparison?.onAsk(from, message);
   else if (message instanceof ResultsAnswer) parts.proofs.comparison?.onAnswer(from, message);
-  else {
+  else if (!parts.reads.receive(from, message)) {
     invariant(message instanceof Status, "the checks must let only a Status message through to here");
     parts.status.onStatus(from, message);
-    parts.reads.unanimous?.collector?.onStatus(from);
+    parts.reads.onStatus(from);
   }
 }
 
@@ -75,8 +73,4 @@ export function enablesNothingElse(message: Message): boolean {
   const isOfProof = message instanceof ExecSig || message instanceof ExecProof;
   if (isOfProof || message instanceof ResultsAsk || message instanceof ResultsAnswer) return true;
   return message instanceof ClockAsk || isUnanimousMessage(message);
-}
-
-function isReadMessage(message: Message): message is ReadAsk | ReadFollow | ReadShare {
-  return message instanceof ReadAsk || message instanceof ReadFollow || message instanceof ReadShare;
 }

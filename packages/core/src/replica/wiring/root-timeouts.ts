@@ -5,8 +5,7 @@ import type { BatchSource } from "../intake/batch-source.ts";
 import type { SuperiorParts } from "./superior.ts";
 
 /** The parts of a replica that set timers of the root instance. */
-export interface TimedParts
-  extends Pick<SuperiorParts, "pump" | "checkpointer" | "reads" | "queries" | "proofs"> {
+export interface TimedParts extends Pick<SuperiorParts, "pump" | "checkpointer" | "reads" | "proofs"> {
   readonly clock: ClockReader;
   readonly batches: BatchSource;
 }
@@ -16,11 +15,7 @@ export function onRootTimeout(parts: TimedParts, timer: TimerId): void {
   if (timer === timers.HELP_TIMER) parts.pump.help();
   else if (timer === timers.TRANSFER_TIMER) parts.checkpointer.tick();
   else if (timer === timers.TAKING_TIMER) parts.checkpointer.proceed();
-  else if (timer === timers.READ_TIMER) parts.reads.tick();
-  else if (timer === timers.VOUCH_TIMER) parts.reads.unanimous?.tick();
-  else if (timer === timers.LIVE_TIMER) parts.queries.live.tick();
-  else if (timer === timers.PUSH_TIMER) parts.queries.live.endPause();
   else if (timer === timers.TIME_TIMER) parts.clock.tick();
   else if (timer === timers.COMPARISON_TIMER) parts.proofs.comparison?.tick();
-  else parts.batches.onTimer(timer);
+  else if (!parts.reads.expire(timer)) parts.batches.onTimer(timer);
 }

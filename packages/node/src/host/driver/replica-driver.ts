@@ -14,7 +14,7 @@ import { type Traffic, trafficOf } from "@destiny/core/link/traffic";
 import { HeldEffects } from "@destiny/core/log/held-effects";
 import { type ClientRead, ReadTopic } from "@destiny/core/replica/base/read-source";
 import { type Driven, drivenQueries } from "@destiny/core/replica/machine/driven";
-import type { QuerySource } from "@destiny/core/replica/reads/state-queries";
+import type { QuerySource } from "@destiny/core/replica/reads/gateway/state-queries";
 import { assignCheck } from "@destiny/core/wire/clients/client-checks";
 import type { Notice } from "@destiny/core/wire/clients/client-link";
 import type { Inquiry } from "@destiny/core/wire/clients/client-protocol";

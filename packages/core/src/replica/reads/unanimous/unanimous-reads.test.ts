@@ -32,7 +32,7 @@ import { START } from "../../base/order-position.ts";
 import { ReadCounts } from "../../base/read-plan.ts";
 import { ReadTopic } from "../../base/read-source.ts";
 import { createExecutionState } from "../../execution/execution-state.ts";
-import { StateQueries } from "../state-queries.ts";
+import { ReadRouter } from "../read-router.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { encodeRunBarrier } from "./run-barrier.ts";
 import { AnswerReader } from "./shared-messages.ts";
@@ -86,7 +86,7 @@ function start(named = RUN) {
     status: { isConfirmed: true },
   };
   const reads = present(
-    new StateQueries({ ...options, ...parts, orderer: { executed: 0 } }).unanimous,
+    new ReadRouter({ ...options, ...parts }, state, { ...parts, orderer: { executed: 0 } }).unanimous,
     "reads",
   );
   const fields = { client: ALICE, timestamp: 1, operations: [encodeRunBarrier([named])] };

@@ -22,7 +22,7 @@ import { RunBarriers } from "./run-barrier.ts";
 import { VouchCollector, type VouchCollectorOptions } from "./vouch-collector.ts";
 import { type Asked, Voucher } from "./voucher.ts";
 
-interface Options extends PollsOptions, Omit<VouchCollectorOptions, "runner" | "runs"> {}
+interface Options extends PollsOptions, VouchCollectorOptions {}
 type UnanimousMessage = Poll | PollAnswer | VouchAsk | VouchAnswer | VouchAgain;
 
 /** Whether a message is for {@link UnanimousReads}. */
@@ -50,11 +50,10 @@ export class UnanimousReads {
     this.#options = options;
     this.polls = new Polls(options, this.#runs);
     if (runner === undefined) return;
-    const vouching = { ...options, runner, runs: this.#runs };
-    this.voucher = new Voucher(vouching, (to, answer, reason) =>
+    this.voucher = new Voucher(options, runner, this.#runs, (to, answer, reason) =>
       to === self ? this.collector?.onAnswer(self, answer, reason) : port.send(to, answer),
     );
-    this.collector = new VouchCollector(vouching, this.voucher);
+    this.collector = new VouchCollector(options, runner, this.voucher);
   }
 
   /** Begins the reads that have arrived together. A read cannot be cancelled, and ends within two seconds. */

@@ -14,6 +14,7 @@ import {
 import { isBefore, type OrderPosition, START } from "../../base/order-position.ts";
 import { planRead, type ReadCounts, type ReadReason } from "../../base/read-plan.ts";
 import type { ClientRead } from "../../base/read-source.ts";
+import type { BundleRunner } from "./bundle-runner.ts";
 import { latestState } from "./latest-state.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
 import { AnswerReader, type MemberAnswer, questionsOf } from "./shared-messages.ts";
@@ -45,6 +46,7 @@ interface Collection {
 /** Collects the vouches of all members for its clients' bundles. The clients verify the signatures. */
 export class VouchCollector {
   readonly #options: VouchCollectorOptions;
+  readonly #runner: BundleRunner;
   readonly #voucher: Voucher;
   readonly #reader: AnswerReader;
   readonly #open = new Map<Digest, Collection>();
@@ -68,8 +70,9 @@ export class VouchCollector {
   #ticks = 0;
   #testedAtTick = -1;
 
-  constructor(options: VouchCollectorOptions, voucher: Voucher) {
+  constructor(options: VouchCollectorOptions, runner: BundleRunner, voucher: Voucher) {
     this.#options = options;
+    this.#runner = runner;
     this.#voucher = voucher;
     this.#reader = new AnswerReader(options.hash);
     this.#unlinked = new Set(peersOf(options.self, options.faults.n));
@@ -141,14 +144,13 @@ export class VouchCollector {
   }
 
   #begin(asked: Asked, bundle: Uint8Array, reply: Collection["reply"]): void {
-    const { runner } = this.#options;
     const { subject, caller } = asked;
     const startTick = this.#ticks;
     const answers = new Map();
     const open: Collection = { asked, reply, startTick, answers, results: [], bytes: 0, target: START };
     this.#open.set(subject, open);
     this.#bundles.add(asked.payer, 1);
-    const results = this.#voucher.ask(asked, runner.position);
+    const results = this.#voucher.ask(asked, this.#runner.position);
     if (!this.#open.has(subject)) return;
     if (results !== undefined) {
       this.#keep(open, results);
@@ -159,8 +161,8 @@ export class VouchCollector {
   }
 
   #ask(bundles: readonly CallerBundle[]): void {
-    const { runner, port } = this.#options;
-    for (const question of questionsOf(bundles, runner.position)) port.broadcast(question);
+    const { port } = this.#options;
+    for (const question of questionsOf(bundles, this.#runner.position)) port.broadcast(question);
   }
 
   /** Called whenever all members have answered. */
@@ -194,11 +196,11 @@ export class VouchCollector {
 
   /** The peers have run the bundle later, and the collector has usually executed as far by now. */
   #runAgain(open: Collection): void {
-    const { self, runner } = this.#options;
+    const { self } = this.#options;
     open.hasRunAgain = true;
     open.digests = undefined;
     open.answers.delete(self);
-    const results = this.#voucher.ask(open.asked, runner.position);
+    const results = this.#voucher.ask(open.asked, this.#runner.position);
     if (results !== undefined) this.#keep(open, results);
   }
 

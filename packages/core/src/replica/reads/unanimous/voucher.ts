@@ -26,8 +26,6 @@ export interface VoucherOptions extends Callers {
   readonly port: Port;
   readonly jobs: Jobs;
   readonly runId: number;
-  readonly runs: RunBarriers;
-  readonly runner: BundleRunner;
   /** Whether the present state is of the bundle's epoch, and admits the key as the caller that it expects. */
   readonly serves: (caller: Digest, bundle: QueryBundle) => boolean;
   /** Whether the payer's account has just had a long operation ordered. Its reads then wait for its turn too. */
@@ -68,6 +66,8 @@ function refusalOf(subject: Digest, newRun: number | null): VouchAnswer {
 /** A member's part in reads without a slot: it runs bundles, and signs what it has found. */
 export class Voucher {
   readonly #options: VoucherOptions;
+  readonly #runner: BundleRunner;
+  readonly #runs: RunBarriers;
   readonly #send: Send;
   /** By subject, oldest first. Each collector has one map for keys, followed by one for users. */
   readonly #open: readonly Map<Digest, OpenBundle>[];
@@ -82,8 +82,10 @@ export class Voucher {
   #hasExecuted = false;
   #ticks = 0;
 
-  constructor(options: VoucherOptions, send: Send) {
+  constructor(options: VoucherOptions, runner: BundleRunner, runs: RunBarriers, send: Send) {
     this.#options = options;
+    this.#runner = runner;
+    this.#runs = runs;
     this.#send = send;
     this.#open = Array.from({ length: 2 * options.faults.n }, () => new Map());
     this.#clients = Array.from(
@@ -131,7 +133,7 @@ export class Voucher {
   }
 
   onExecuted(position: OrderPosition): void {
-    this.#options.runner.onExecuted(position, this.#hasOpen);
+    this.#runner.onExecuted(position, this.#hasOpen);
     this.#hasExecuted = true;
   }
 
@@ -143,7 +145,7 @@ export class Voucher {
   proceed(): void {
     if (!this.#hasExecuted || this.#waiting.size === 0) return;
     this.#hasExecuted = false;
-    const { position } = this.#options.runner;
+    const { position } = this.#runner;
     for (const open of this.#waiting) if (!isBefore(position, open.target)) this.#continue(open);
   }
 
@@ -171,25 +173,25 @@ export class Voucher {
   }
 
   #continue(open: OpenBundle): readonly Uint8Array[] | undefined {
-    const { runner, serves, runs, self, runId } = this.#options;
+    const { serves, self, runId } = this.#options;
     const { way, reason } = planRead({
       "not-serving": !serves(open.caller, open.bundle),
       busy: !this.#hasBudget(open) || this.#options.hasLongDebt(open.payer),
-      restart: !runs.check(self, runId),
+      restart: !this.#runs.check(self, runId),
     });
     if (way === "ordered") return this.#refuse(open, reason);
-    if (isBefore(runner.position, open.target)) return void this.#waiting.add(open);
+    if (isBefore(this.#runner.position, open.target)) return void this.#waiting.add(open);
 
     this.#waiting.delete(open);
     if (open.findings === null) return this.#runFirst(open);
-    const findings = runner.advance(open.findings, open.target);
+    const findings = this.#runner.advance(open.findings, open.target);
     return findings === null ? this.#refuse(open, "member-late") : this.#vouch(open, findings);
   }
 
   #runFirst(open: OpenBundle): readonly Uint8Array[] | undefined {
-    const { runner, port, faults } = this.#options;
-    const { findings, results } = runner.run(open.caller, open.bundle.queries);
-    if (runner.units > VOUCH_LIMITS.longUnits) {
+    const { port, faults } = this.#options;
+    const { findings, results } = this.#runner.run(open.caller, open.bundle.queries);
+    if (this.#runner.units > VOUCH_LIMITS.longUnits) {
       this.#spend(open, VOUCH_LIMITS.signatureUnits, VOUCH_LIMITS.longFactor);
       return this.#refuse(open, "busy");
     }
@@ -229,7 +231,7 @@ export class Voucher {
 
   /** Counts the runner's last work. */
   #spend({ collector, payer }: OpenBundle, fixedUnits: number, payerFactor = 1): void {
-    const units = this.#options.runner.units + fixedUnits;
+    const units = this.#runner.units + fixedUnits;
     this.#clients[collector]?.spend(payer, payerFactor * units);
     this.#collectors.spend(collector, units);
     this.#total.spend(null, units);

@@ -1,12 +1,12 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
-import type { Digest, ReplicaId } from "../../kernel/ids.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { type ReadAsk, type ReadShare, subjectOf } from "../../wire/clients/read-messages.ts";
-import { unlessMalformed } from "../../wire/reader.ts";
-import type { Hash } from "../../wire/value.ts";
-import { costOf, measuredCostOf, ReadBudget } from "../base/read-budget.ts";
-import type { ReadSource } from "../base/read-source.ts";
+import type { Jobs } from "../../../effects/jobs.ts";
+import type { Port } from "../../../effects/port.ts";
+import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import { type ReadAsk, type ReadShare, subjectOf } from "../../../wire/clients/read-messages.ts";
+import { unlessMalformed } from "../../../wire/reader.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { costOf, measuredCostOf, ReadBudget } from "../../base/read-budget.ts";
+import type { ReadSource } from "../../base/read-source.ts";
 import type { OwnShares } from "./own-shares.ts";
 
 /**
@@ -30,7 +30,6 @@ export interface ReadSignerOptions {
   /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
   readonly jobs: Jobs;
   readonly hash: Hash;
-  readonly sources: ReadonlyMap<number, ReadSource>;
 }
 
 interface WaitingQuestion {
@@ -42,15 +41,17 @@ interface WaitingQuestion {
 /** Answers the questions of peers from this replica's own data, and sends them its shares. */
 export class ReadSigner {
   readonly #options: ReadSignerOptions;
+  readonly #sources: ReadonlyMap<number, ReadSource>;
   readonly #budget = new ReadBudget<ReplicaId>(PEER_UNITS_PER_TICK);
   readonly #waitingByPeer = new Map<ReplicaId, Map<Digest, WaitingQuestion>>();
   readonly #shares: OwnShares;
   /** One function for each peer, so that a peer waits only once for a signature, however often it asks. */
   readonly #senders = new Map<ReplicaId, (share: ReadShare) => void>();
 
-  constructor(options: ReadSignerOptions, shares: OwnShares) {
+  constructor(options: ReadSignerOptions, sources: ReadonlyMap<number, ReadSource>, shares: OwnShares) {
     this.#shares = shares;
     this.#options = options;
+    this.#sources = sources;
   }
 
   get isIdle(): boolean {
@@ -58,7 +59,7 @@ export class ReadSigner {
   }
 
   onAsk(from: ReplicaId, { topic, question }: ReadAsk): void {
-    const source = this.#options.sources.get(topic);
+    const source = this.#sources.get(topic);
     if (source === undefined) return;
     const subject = subjectOf(topic, question, this.#options.hash);
     const waiting = this.#waitingByPeer.get(from) ?? new Map<Digest, WaitingQuestion>();

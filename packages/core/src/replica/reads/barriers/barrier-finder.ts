@@ -1,7 +1,7 @@
-import type { OrderPosition } from "../base/order-position.ts";
-import { planRead, type ReadPlan, type ReadReason } from "../base/read-plan.ts";
-import type { PollSource } from "./unanimous/polls.ts";
-import { encodeRunBarrier } from "./unanimous/run-barrier.ts";
+import type { OrderPosition } from "../../base/order-position.ts";
+import { planRead, type ReadPlan, type ReadReason } from "../../base/read-plan.ts";
+import type { PollSource } from "../unanimous/polls.ts";
+import { encodeRunBarrier } from "../unanimous/run-barrier.ts";
 
 /** The longest time for which reads wait for a poll alone, however long the last ordered barrier took. */
 export const PATIENCE_MILLIS_MAX = 250;

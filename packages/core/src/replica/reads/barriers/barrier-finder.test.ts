@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { START } from "../base/order-position.ts";
+import { START } from "../../base/order-position.ts";
 import { BarrierFinder, PATIENCE_MILLIS_MAX, POLLING_MILLIS_MAX } from "./barrier-finder.ts";
 
 const NEVER = Number.POSITIVE_INFINITY;

@@ -1,5 +1,5 @@
-import type { OrderPosition } from "../base/order-position.ts";
-import type { ReadReason } from "../base/read-plan.ts";
+import type { OrderPosition } from "../../base/order-position.ts";
+import type { ReadReason } from "../../base/read-plan.ts";
 import { BarrierFinder, type BarrierFinderOptions, type OnFound, type OnOrdered } from "./barrier-finder.ts";
 
 export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {

@@ -1,8 +1,8 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import { BoundedMap } from "../../kernel/containers/bounded-map.ts";
-import type { Digest } from "../../kernel/ids.ts";
-import type { ReadClaim } from "../../wire/claim.ts";
-import { ReadShare } from "../../wire/clients/read-messages.ts";
+import type { Jobs } from "../../../effects/jobs.ts";
+import { BoundedMap } from "../../../kernel/containers/bounded-map.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import type { ReadClaim } from "../../../wire/claim.ts";
+import { ReadShare } from "../../../wire/clients/read-messages.ts";
 
 const SHARES_KEPT = 1_024;
 

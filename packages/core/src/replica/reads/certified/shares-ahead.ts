@@ -1,20 +1,23 @@
-import type { Digest, ReplicaId } from "../../kernel/ids.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import type { ReadFollow } from "../../wire/clients/read-messages.ts";
-import { unlessMalformed } from "../../wire/reader.ts";
-import { ReadBudget } from "../base/read-budget.ts";
+import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import type { ReadFollow } from "../../../wire/clients/read-messages.ts";
+import { unlessMalformed } from "../../../wire/reader.ts";
+import { ReadBudget } from "../../base/read-budget.ts";
+import type { ReadSource } from "../../base/read-source.ts";
 import { FOLLOW_LIMITS, FollowedRead, pageRequestOf } from "./followed-read.ts";
 import type { ReadSigner, ReadSignerOptions } from "./read-signer.ts";
 
 /** Follows the readers of peers, and sends each peer the shares of their pages before it asks. */
 export class SharesAhead {
   readonly #options: ReadSignerOptions;
+  readonly #sources: ReadonlyMap<number, ReadSource>;
   readonly #signer: ReadSigner;
   readonly #budget = new ReadBudget<ReplicaId>(FOLLOW_LIMITS.unitsPerTick);
   readonly #readsByPeer = new Map<ReplicaId, Map<Digest, FollowedRead>>();
 
-  constructor(options: ReadSignerOptions, signer: ReadSigner) {
+  constructor(options: ReadSignerOptions, sources: ReadonlyMap<number, ReadSource>, signer: ReadSigner) {
     this.#options = options;
+    this.#sources = sources;
     this.#signer = signer;
   }
 
@@ -23,8 +26,8 @@ export class SharesAhead {
   }
 
   onFollow(from: ReplicaId, { topic, request }: ReadFollow): void {
-    const { sources, hash, port } = this.#options;
-    const source = sources.get(topic);
+    const { hash, port } = this.#options;
+    const source = this.#sources.get(topic);
     if (source === undefined) return;
     const asked = unlessMalformed(() => pageRequestOf(source, request, hash));
     if (asked === null) return port.report(from, Misbehaviour.BadValue);

@@ -1,29 +1,25 @@
-import type { ReplicaId } from "../../kernel/ids.ts";
-import type { Callers } from "../../wire/clients/accounts.ts";
-import { ReadRefusal } from "../../wire/clients/client-reads.ts";
-import { ReadAsk, type ReadFollow, ReadShare } from "../../wire/clients/read-messages.ts";
-import { unlessMalformed } from "../../wire/reader.ts";
-import { TICK_MICROS } from "../base/read-budget.ts";
-import type { ReadCounts } from "../base/read-plan.ts";
-import { type ClientRead, HISTORY_TOPICS, type ReadSource, ReadTopic } from "../base/read-source.ts";
-import { READ_TIMER } from "../base/root-timers.ts";
-import { type ClientPolicy, isAdmitted, isTrustedReader } from "../state/clients/client-policy.ts";
-import type { UserTable } from "../state/users/user-table.ts";
-import type { LiveFeeds } from "./live/live-feeds.ts";
+import type { ReplicaId } from "../../../kernel/ids.ts";
+import type { Callers } from "../../../wire/clients/accounts.ts";
+import { ReadRefusal } from "../../../wire/clients/client-reads.ts";
+import { ReadAsk, type ReadFollow, ReadShare } from "../../../wire/clients/read-messages.ts";
+import { unlessMalformed } from "../../../wire/reader.ts";
+import { TICK_MICROS } from "../../base/read-budget.ts";
+import type { ReadCounts } from "../../base/read-plan.ts";
+import { type ClientRead, HISTORY_TOPICS, type ReadSource } from "../../base/read-source.ts";
+import { READ_TIMER } from "../../base/root-timers.ts";
+import type { ExecutionState } from "../../execution/execution-state.ts";
+import { type ClientPolicy, isAdmitted, isTrustedReader } from "../../state/clients/client-policy.ts";
+import type { UserTable } from "../../state/users/user-table.ts";
 import { OwnShares } from "./own-shares.ts";
 import { PagesAhead, type PagesAheadOptions } from "./pages-ahead.ts";
 import { ReadCollector } from "./read-collector.ts";
 import { ReadSigner } from "./read-signer.ts";
 import { SharesAhead } from "./shares-ahead.ts";
-import type { UnanimousReads } from "./unanimous/unanimous-reads.ts";
 import { WaitingReads } from "./waiting-reads.ts";
 
 export interface CertifiedReadsOptions extends PagesAheadOptions, Callers {
   readonly clientPolicy: ClientPolicy;
   readonly readCounts?: ReadCounts | undefined;
-  readonly users: UserTable;
-  /** Takes the reads with the topics `Live` and `Push`, whose answers need no certificate. */
-  readonly live?: Pick<LiveFeeds, "open" | "cancel">;
 }
 
 /**
@@ -33,9 +29,8 @@ export interface CertifiedReadsOptions extends PagesAheadOptions, Callers {
  * timer and no message.
  */
 export class CertifiedReads {
-  /** Takes the reads of its topic, which arrive in the same frames. */
-  readonly unanimous: UnanimousReads | undefined;
   readonly #options: CertifiedReadsOptions;
+  readonly #users: UserTable;
   readonly #sources: ReadonlyMap<number, ReadSource>;
   readonly #collector: ReadCollector;
   readonly #signer: ReadSigner;
@@ -44,18 +39,17 @@ export class CertifiedReads {
   #isTicking = false;
   #hasExecuted = false;
 
-  constructor(options: CertifiedReadsOptions, sources: readonly ReadSource[], unanimous?: UnanimousReads) {
-    this.unanimous = unanimous;
+  constructor(options: CertifiedReadsOptions, { users, sources }: Pick<ExecutionState, "users" | "sources">) {
+    this.#users = users;
     this.#options = options;
     this.#sources = new Map(sources.map((source) => [source.topic, source]));
     const signed = new Map([...this.#sources].filter(([, source]) => source.isUncertified !== true));
     const shares = new OwnShares(options.jobs);
-    const signing = { ...options, sources: signed };
     this.#collector = new ReadCollector(options, shares);
-    this.#signer = new ReadSigner(signing, shares);
+    this.#signer = new ReadSigner(options, signed, shares);
     this.#ahead = {
       pages: new PagesAhead(options, this.#collector),
-      shares: new SharesAhead(signing, this.#signer),
+      shares: new SharesAhead(options, signed, this.#signer),
     };
     this.#waiting = new WaitingReads(this.#collector, options.hash, this.#ahead.pages, {
       callerOf: options.callerOf,
@@ -64,12 +58,8 @@ export class CertifiedReads {
     });
   }
 
-  /** Begins a client's read. Drivers must treat this call as an event. */
+  /** Begins a client's read. */
   open(read: ClientRead): void {
-    if (read.topic === ReadTopic.Unanimous && this.unanimous) return this.unanimous.openAll([read]);
-    const { live } = this.#options;
-    const isLive = read.topic === ReadTopic.Live || read.topic === ReadTopic.Push;
-    if (isLive && live !== undefined) return live.open(read);
     const source = this.#sources.get(read.topic);
     if (source === undefined) return read.reply(ReadRefusal.Unsupported);
     const isAllowed = unlessMalformed(() => this.#allows(read, source));
@@ -81,19 +71,14 @@ export class CertifiedReads {
     this.#setTimerIfBusy();
   }
 
-  /** Like {@link open}, for reads with the topic `Unanimous` that have arrived together. */
-  openUnanimous(reads: readonly ClientRead[]): void {
-    if (this.unanimous !== undefined) this.unanimous.openAll(reads);
-    else for (const read of reads) this.open(read);
-  }
-
   /** `Forbidden` ends a client's stream. An ended key may be renewed, and learns the reason when it is dropped. */
   #denialOf({ client }: ClientRead): ReadRefusal {
-    return this.#options.users.refusalOfKey(client) ? ReadRefusal.Unavailable : ReadRefusal.Forbidden;
+    return this.#users.refusalOfKey(client) ? ReadRefusal.Unavailable : ReadRefusal.Forbidden;
   }
 
   #allows({ client, topic, request }: ClientRead, source: ReadSource): boolean {
-    const { clientPolicy, users } = this.#options;
+    const { clientPolicy } = this.#options;
+    const users = this.#users;
     const certified = users.keys.get(client);
     if (certified)
       return users.refusalOfKey(client) === null && source.allows(certified.caller, request, client);
@@ -101,10 +86,9 @@ export class CertifiedReads {
     return (isTrusted || isAdmitted(clientPolicy, client)) && source.allows(client, request);
   }
 
-  /** Forgets a read without a reply. Drivers must treat this call as an event. */
+  /** Forgets a read without a reply. */
   cancel(read: ClientRead): void {
     this.#waiting.remove(read);
-    this.#options.live?.cancel(read);
   }
 
   receive(from: ReplicaId, message: ReadAsk | ReadFollow | ReadShare): void {

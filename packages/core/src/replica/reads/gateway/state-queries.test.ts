@@ -1,23 +1,24 @@
 import { hash as nodeHash } from "node:crypto";
 import { expect, test } from "vitest";
-import type { Effect } from "../../effects/effects.ts";
-import { Jobs } from "../../effects/jobs.ts";
-import { Port } from "../../effects/port.ts";
-import { FaultModel } from "../../kernel/fault-model.ts";
-import { ROOT } from "../../kernel/ids.ts";
-import { KeyValue } from "../../key-value/key-value.ts";
-import { defaultParameters } from "../../parameters.ts";
-import { defineService } from "../../service/defining/define-service.ts";
-import { encodeOperation, OperationKind } from "../../service/interface/operation.ts";
-import type { Service } from "../../service/interface/service.ts";
-import { encodeJson } from "../../service/values/canonical-json.ts";
-import { OutcomeCode } from "../../wire/clients/reply.ts";
-import { LIMITS } from "../../wire/limits.ts";
-import { Poll } from "../../wire/peers/poll-messages.ts";
-import { END_OF_SLOT, type OrderPosition, START } from "../base/order-position.ts";
-import type { TransferProgress } from "../checkpoints/transfer/state-transfer.ts";
-import { createExecutionState } from "../execution/execution-state.ts";
-import { type StateAnswer, StateQueries } from "./state-queries.ts";
+import type { Effect } from "../../../effects/effects.ts";
+import { Jobs } from "../../../effects/jobs.ts";
+import { Port } from "../../../effects/port.ts";
+import { FaultModel } from "../../../kernel/fault-model.ts";
+import { ROOT } from "../../../kernel/ids.ts";
+import { KeyValue } from "../../../key-value/key-value.ts";
+import { defaultParameters } from "../../../parameters.ts";
+import { defineService } from "../../../service/defining/define-service.ts";
+import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
+import type { Service } from "../../../service/interface/service.ts";
+import { encodeJson } from "../../../service/values/canonical-json.ts";
+import { OutcomeCode } from "../../../wire/clients/reply.ts";
+import { LIMITS } from "../../../wire/limits.ts";
+import { Poll } from "../../../wire/peers/poll-messages.ts";
+import { END_OF_SLOT, type OrderPosition, START } from "../../base/order-position.ts";
+import type { TransferProgress } from "../../checkpoints/transfer/state-transfer.ts";
+import { createExecutionState } from "../../execution/execution-state.ts";
+import { ReadRouter } from "../read-router.ts";
+import type { StateAnswer } from "./state-queries.ts";
 
 const CALLER = "g".repeat(32);
 const SLOTS_BEFORE = 10;
@@ -54,16 +55,11 @@ function stageOf(service: Service = probe.create()) {
   const checkpointer = { transfer: null as TransferProgress | null };
   const outbox = { push: (effect: Effect) => void effects.push(effect) };
   const port = new Port(outbox, ROOT);
-  const queries = new StateQueries({
-    ...options,
-    state,
+  const context = { ...options, outbox, port, jobs: new Jobs(port), runId: 1 };
+  const { queries, served, unanimous } = new ReadRouter(context, state, {
     orderer,
-    status: { isConfirmed: true },
     checkpointer,
-    outbox,
-    port,
-    jobs: new Jobs(port),
-    runId: 1,
+    status: { isConfirmed: true },
   });
   const answers: (StateAnswer | null)[] = [];
   const ask = (name: string, after: OrderPosition = START): void => {
@@ -76,7 +72,7 @@ function stageOf(service: Service = probe.create()) {
     for (const effect of effects.splice(0)) if (effect.type === "answer") effect.deliver();
     return answers.splice(0);
   };
-  return { queries, effects, state, orderer, checkpointer, answers, ask, deliver };
+  return { queries, served, unanimous, effects, state, orderer, checkpointer, answers, ask, deliver };
 }
 
 test("a query sees its caller, cannot write, and is answered only through an effect", () => {
@@ -111,7 +107,7 @@ test.each([
   ],
 ] as const)("a service that orders %s answers the others without a slot", (_, readsWithSlot, reads) => {
   const query = (): Uint8Array => Uint8Array.of(1);
-  const { queries, answers, deliver } = stageOf({
+  const { queries, unanimous, answers, deliver } = stageOf({
     state: new KeyValue().state,
     apply: query,
     query,
@@ -128,7 +124,7 @@ test.each([
     });
     return deliver()[0]?.outcome.ok === true;
   });
-  expect({ verified: queries.unanimous?.voucher !== undefined, current, local }).toEqual(reads);
+  expect({ verified: unanimous?.voucher !== undefined, current, local }).toEqual(reads);
 });
 
 test("a result above the limit is refused", () => {
@@ -139,17 +135,17 @@ test("a result above the limit is refused", () => {
 });
 
 test("the client policy holds", () => {
-  const { queries } = stageOf();
-  expect([queries.admits(CALLER), queries.admits("x".repeat(32))]).toEqual([true, false]);
+  const { served } = stageOf();
+  expect([served.admits(CALLER), served.admits("x".repeat(32))]).toEqual([true, false]);
 });
 
 test("a query waits for its entry, in slots that count from the genesis", () => {
-  const { ask, deliver, queries, orderer } = stageOf();
+  const { ask, deliver, served, orderer } = stageOf();
   for (const seq of [13, 11, 9]) ask("caller", { seq, entry: 1 });
   expect(deliver()).toMatchObject([{ seq: SLOTS_BEFORE, entry: END_OF_SLOT }]);
-  queries.onExecuted({ seq: 11, entry: 0 });
+  served.onExecuted({ seq: 11, entry: 0 });
   expect(deliver()).toEqual([]);
-  queries.onExecuted({ seq: 11, entry: 1 });
+  served.onExecuted({ seq: 11, entry: 1 });
   expect(deliver()).toMatchObject([{ seq: 11, entry: 1 }]);
   // A state transfer executes no entry.
   orderer.executed = 5;
@@ -169,11 +165,11 @@ test("no query is answered during a state transfer, or after the end of the epoc
 });
 
 test("a poll gets the last executed entry, until the epoch ends", () => {
-  const { queries, effects, state } = stageOf();
+  const { served, unanimous, effects, state } = stageOf();
   const poll = new Poll({ askerRun: 5, serial: 6 });
-  queries.onExecuted({ seq: 11, entry: 1 });
-  queries.unanimous?.receive(2, poll);
+  served.onExecuted({ seq: 11, entry: 1 });
+  unanimous?.receive(2, poll);
   Object.defineProperty(state.epoch, "hasEnded", { value: true });
-  queries.unanimous?.receive(2, poll);
+  unanimous?.receive(2, poll);
   expect(effects).toMatchObject([{ to: 2, message: { askerRun: 5, serial: 6, run: 1, seq: 11, entry: 1 } }]);
 });

@@ -1,7 +1,7 @@
-import type { Digest } from "../../kernel/ids.ts";
-import { subjectOf } from "../../wire/clients/read-messages.ts";
-import type { Hash } from "../../wire/value.ts";
-import type { PagedLog, ReadSource } from "../base/read-source.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { subjectOf } from "../../../wire/clients/read-messages.ts";
+import type { Hash } from "../../../wire/value.ts";
+import type { PagedLog, ReadSource } from "../../base/read-source.ts";
 
 /** The limits for the readers of one replica, at that replica and at each peer. */
 export const FOLLOW_LIMITS = {

@@ -1,8 +1,8 @@
-import { Shares } from "../../kernel/fair-share.ts";
-import type { Digest } from "../../kernel/ids.ts";
-import { type OrderPosition, START } from "../base/order-position.ts";
-import { planRead, type ReadReason } from "../base/read-plan.ts";
-import { ReadBarriers, type ReadBarriersOptions } from "./read-barriers.ts";
+import { Shares } from "../../../kernel/fair-share.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { type OrderPosition, START } from "../../base/order-position.ts";
+import { planRead, type ReadReason } from "../../base/read-plan.ts";
+import { ReadBarriers, type ReadBarriersOptions } from "../barriers/read-barriers.ts";
 import type { QuerySource, StateAnswer, StateQuery } from "./state-queries.ts";
 
 /** The period of {@link StateReads.tick}. */

@@ -1,5 +1,5 @@
 import { expect, test, vi } from "vitest";
-import { ReadAsk } from "../../wire/clients/read-messages.ts";
+import { ReadAsk } from "../../../wire/clients/read-messages.ts";
 import { OwnShares } from "./own-shares.ts";
 import { ReadSigner, type ReadSignerOptions } from "./read-signer.ts";
 
@@ -11,9 +11,8 @@ test("a peer that repeats its question while the signer works gets one share", (
     port: { send },
     jobs: { certify },
     hash: String,
-    sources,
   } as unknown as ReadSignerOptions;
-  const signer = new ReadSigner(options, new OwnShares(options.jobs));
+  const signer = new ReadSigner(options, sources as never, new OwnShares(options.jobs));
   const ask = new ReadAsk({ topic: 1, question: Uint8Array.of(5) });
   for (const peer of [1, 1, 2, 1]) signer.onAsk(peer, ask);
   certify.mock.calls[0]?.[1]({ type: "certified", share: Uint8Array.of(9) });

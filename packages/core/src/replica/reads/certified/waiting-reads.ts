@@ -1,12 +1,12 @@
-import type { Digest } from "../../kernel/ids.ts";
-import { type Callers, isUser, Rooms } from "../../wire/clients/accounts.ts";
-import { type CertifiedRead, ReadRefusal } from "../../wire/clients/client-reads.ts";
-import { subjectOf } from "../../wire/clients/read-messages.ts";
-import { accountOf } from "../../wire/clients/user-id.ts";
-import { unlessMalformed } from "../../wire/reader.ts";
-import type { Hash } from "../../wire/value.ts";
-import { CallerBudget, ReadBudget } from "../base/read-budget.ts";
-import type { ClientRead, ReadSource } from "../base/read-source.ts";
+import type { Digest } from "../../../kernel/ids.ts";
+import { type Callers, isUser, Rooms } from "../../../wire/clients/accounts.ts";
+import { type CertifiedRead, ReadRefusal } from "../../../wire/clients/client-reads.ts";
+import { subjectOf } from "../../../wire/clients/read-messages.ts";
+import { accountOf } from "../../../wire/clients/user-id.ts";
+import { unlessMalformed } from "../../../wire/reader.ts";
+import type { Hash } from "../../../wire/value.ts";
+import { CallerBudget, ReadBudget } from "../../base/read-budget.ts";
+import type { ClientRead, ReadSource } from "../../base/read-source.ts";
 import type { PagesAhead } from "./pages-ahead.ts";
 import type { ReadCollector } from "./read-collector.ts";
 

@@ -1,8 +1,8 @@
-import { type Digest, type Micros, peersOf } from "../../kernel/ids.ts";
-import type { PeerLinks } from "../../kernel/peer-links.ts";
-import { ReadFollow } from "../../wire/clients/read-messages.ts";
-import { ReadBudget, TICK_MICROS } from "../base/read-budget.ts";
-import type { ReadSource } from "../base/read-source.ts";
+import { type Digest, type Micros, peersOf } from "../../../kernel/ids.ts";
+import type { PeerLinks } from "../../../kernel/peer-links.ts";
+import { ReadFollow } from "../../../wire/clients/read-messages.ts";
+import { ReadBudget, TICK_MICROS } from "../../base/read-budget.ts";
+import type { ReadSource } from "../../base/read-source.ts";
 import { FOLLOW_LIMITS, FollowedRead, type PageRequest, pageRequestOf } from "./followed-read.ts";
 import type { ReadCollector, ReadCollectorOptions } from "./read-collector.ts";
 

@@ -1,13 +1,13 @@
-import { ShareCollection } from "../../effects/share-collection.ts";
-import { BoundedMap } from "../../kernel/containers/bounded-map.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
-import { type Digest, peersOf, type ReplicaId } from "../../kernel/ids.ts";
-import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import type { ReadClaim } from "../../wire/claim.ts";
-import type { CertifiedRead } from "../../wire/clients/client-reads.ts";
-import { ANSWER_BYTES_MAX, ReadAsk, type ReadShare, subjectOf } from "../../wire/clients/read-messages.ts";
-import { costOf, measuredCostOf } from "../base/read-budget.ts";
-import type { ReadSource } from "../base/read-source.ts";
+import { ShareCollection } from "../../../effects/share-collection.ts";
+import { BoundedMap } from "../../../kernel/containers/bounded-map.ts";
+import type { FaultModel } from "../../../kernel/fault-model.ts";
+import { type Digest, peersOf, type ReplicaId } from "../../../kernel/ids.ts";
+import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import type { ReadClaim } from "../../../wire/claim.ts";
+import type { CertifiedRead } from "../../../wire/clients/client-reads.ts";
+import { ANSWER_BYTES_MAX, ReadAsk, type ReadShare, subjectOf } from "../../../wire/clients/read-messages.ts";
+import { costOf, measuredCostOf } from "../../base/read-budget.ts";
+import type { ReadSource } from "../../base/read-source.ts";
 import type { OwnShares } from "./own-shares.ts";
 import type { ReadSignerOptions } from "./read-signer.ts";
 
@@ -22,7 +22,7 @@ const EARLY_SHARES_KEPT = 128;
 
 type Share = Pick<ReadShare, "subject" | "answer" | "share">;
 
-export interface ReadCollectorOptions extends Omit<ReadSignerOptions, "sources"> {
+export interface ReadCollectorOptions extends ReadSignerOptions {
   readonly self: ReplicaId;
   readonly faults: FaultModel;
 }

@@ -1,0 +1,206 @@
+import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
+import type { Delivery } from "../../ordering/orderer.ts";
+import { reliesOnRealm } from "../../parameters.ts";
+import { ReadRefusal } from "../../wire/clients/client-reads.ts";
+import type { KeyAgreement } from "../../wire/clients/push-messages.ts";
+import { ReadAsk, ReadFollow, ReadShare } from "../../wire/clients/read-messages.ts";
+import { VOUCHING_MEMBERS_MAX } from "../../wire/clients/unanimous-reads.ts";
+import type { Message } from "../../wire/peers/messages.ts";
+import { type OrderPosition, START } from "../base/order-position.ts";
+import { type ClientRead, ReadTopic } from "../base/read-source.ts";
+import { LIVE_TIMER, PUSH_TIMER, READ_TIMER, VOUCH_TIMER } from "../base/root-timers.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { Schedule } from "../execution/time/schedule.ts";
+import type { FailureTable } from "../state/failures/failure-table.ts";
+import { CertifiedReads, type CertifiedReadsOptions } from "./certified/certified-reads.ts";
+import { StateQueries } from "./gateway/state-queries.ts";
+import { LiveFeeds } from "./live/live-feeds.ts";
+import { SharedResults } from "./live/shared-results.ts";
+import type { WatcherCount } from "./live/watcher-counts.ts";
+import { type Progress, type ServedContext, ServedState } from "./served/served-state.ts";
+import { BundleRunner } from "./unanimous/bundle-runner.ts";
+import { isUnanimousMessage, UnanimousReads } from "./unanimous/unanimous-reads.ts";
+
+/** What an operator sees of the state beside the service's data. */
+export interface ExecutedParts {
+  /** The last slot that has executed. */
+  readonly slot: number;
+  readonly events: Pick<ExecutionState["events"], "count" | "expired" | "read">;
+  readonly schedule: Pick<Schedule, "size" | "following" | "commands"> | null;
+  readonly failures?: Pick<FailureTable, "size" | "page" | "commands">;
+  readonly attachments: ExecutionState["attachments"];
+  readonly watched?: readonly WatcherCount[];
+}
+
+interface ReadContext extends Omit<ServedContext, "clientPolicy">, CertifiedReadsOptions {
+  readonly runId?: number | undefined;
+  readonly keyAgreement?: KeyAgreement | undefined;
+}
+
+/**
+ * All reads that need no slot (docs/design.md#reads). Passes each read of a client, message of a peer, timer and
+ * step of the execution to the kinds of read that it concerns.
+ */
+export class ReadRouter {
+  readonly served: ServedState;
+  readonly results: SharedResults;
+  readonly certified: CertifiedReads;
+  /** Undefined if every read of the present needs a slot. */
+  readonly unanimous: UnanimousReads | undefined;
+  readonly live: LiveFeeds;
+  /** The queries of this machine's gateway. */
+  readonly queries: StateQueries;
+  readonly #state: ExecutionState;
+
+  constructor(context: ReadContext, state: ExecutionState, progress: Progress) {
+    const { service, parameters = {}, hash } = context;
+    this.#state = state;
+    this.served = new ServedState(context, state, progress);
+    this.results = new SharedResults({ service, parameters, hash, runner: this.served.runner });
+    this.certified = new CertifiedReads(context, state);
+    this.unanimous = this.#createUnanimous(context);
+    this.live = this.#createLive(context);
+    this.queries = new StateQueries(this.served, this.results);
+    state.users.listeners.add((key, isOnlyRenewed) => {
+      if (!isOnlyRenewed) this.live.onKeyChanged(key);
+    });
+  }
+
+  /** Null while the state is known to be out of date. */
+  get executedParts(): ExecutedParts | null {
+    if (!this.served.hasReached(START)) return null;
+    const { events, time, attachments } = this.#state;
+    const { pending: schedule, failures } = time.commands;
+    const slot = this.served.finishedSlot;
+    return { slot, events, schedule, failures, attachments, watched: this.live.counts };
+  }
+
+  /** Begins a client's read. Drivers must treat this call as an event. */
+  open(read: ClientRead): void {
+    if (read.topic === ReadTopic.Unanimous) this.openUnanimous([read]);
+    else if (read.topic === ReadTopic.Live || read.topic === ReadTopic.Push) this.live.open(read);
+    else this.certified.open(read);
+  }
+
+  /** Like {@link open}, for reads with the topic `Unanimous` that have arrived together. */
+  openUnanimous(reads: readonly ClientRead[]): void {
+    if (this.unanimous !== undefined) this.unanimous.openAll(reads);
+    else for (const read of reads) read.reply(ReadRefusal.Unsupported);
+  }
+
+  /** Forgets a read without a reply. Drivers must treat this call as an event. */
+  cancel(read: ClientRead): void {
+    this.certified.cancel(read);
+    this.live.cancel(read);
+  }
+
+  /** Returns false for a message that concerns no read. */
+  receive(from: ReplicaId, message: Message): boolean {
+    if (message instanceof ReadAsk || message instanceof ReadFollow || message instanceof ReadShare)
+      this.certified.receive(from, message);
+    else if (isUnanimousMessage(message)) this.unanimous?.receive(from, message);
+    else return false;
+    return true;
+  }
+
+  /** Returns false for a timer that concerns no read. */
+  expire(timer: TimerId): boolean {
+    if (timer === READ_TIMER) this.certified.tick();
+    else if (timer === VOUCH_TIMER) this.unanimous?.tick();
+    else if (timer === LIVE_TIMER) this.live.tick();
+    else if (timer === PUSH_TIMER) this.live.endPause();
+    else return false;
+    return true;
+  }
+
+  onStatus(peer: ReplicaId): void {
+    this.unanimous?.collector?.onStatus(peer);
+  }
+
+  onLinkDown(peer: ReplicaId): void {
+    this.unanimous?.collector?.onLinkDown(peer);
+  }
+
+  /** Called before each entry. Several slots can execute in one event, and live queries run at the end of each. */
+  beforeEntry({ seq }: OrderPosition): void {
+    if (seq > this.served.lastEntry.seq) this.live.proceed();
+  }
+
+  /** Called after each executed entry. */
+  onExecuted(delivery: Delivery): void {
+    this.certified.onExecuted();
+    this.served.onExecuted(delivery);
+    this.results.onExecuted();
+    this.unanimous?.onExecuted(delivery);
+  }
+
+  onCheckpoint(): void {
+    this.results.onCheckpoint();
+  }
+
+  /** Called after a state transfer. */
+  onInstalled(): void {
+    this.unanimous?.onInstalled();
+    this.results.onInstalled();
+  }
+
+  /** Continues the reads that wait for the execution. Must be called between entries. */
+  proceed(): void {
+    this.certified.proceed();
+    this.live.proceed();
+    this.queries.proceed();
+    this.unanimous?.proceed();
+  }
+
+  #createUnanimous(context: ReadContext): UnanimousReads | undefined {
+    const { self, faults, hash, outbox, port, jobs, callerOf, readCounts, runId } = context;
+    if (runId === undefined) return undefined;
+    const { served, results } = this;
+    const { epoch, events, turns } = this.#state;
+    const { work, traits } = served.runner;
+    const runner = { work, traits, runBorrowed: results.read.bind(results) };
+    const vouches = mayVouch(context) && faults.n <= VOUCHING_MEMBERS_MAX;
+    return new UnanimousReads(
+      {
+        self,
+        faults,
+        hash,
+        outbox,
+        port,
+        jobs,
+        callerOf,
+        readCounts,
+        runId,
+        lastEntry: () => (epoch.hasEnded ? null : served.lastEntry),
+        hasReached: (position) => served.hasReached(position),
+        serves: (caller, bundle) => served.serves(caller, bundle),
+        hasLongDebt: (payer) => turns.hasLongDebt(payer),
+      },
+      vouches ? new BundleRunner(runner, events, hash, () => served.isOverdue) : undefined,
+    );
+  }
+
+  #createLive(context: ReadContext): LiveFeeds {
+    const { hash, outbox, port, jobs, callerOf } = context;
+    const { served, results } = this;
+    return new LiveFeeds({
+      hash,
+      outbox,
+      port,
+      jobs,
+      callerOf,
+      results,
+      keyAgreement: mayVouch(context) ? context.keyAgreement : undefined,
+      readerOf: (key) => (served.admits(key) ? served.runner.callerOf(key) : null),
+      actsAs: (key, expected) => this.#state.users.actsAs(key, expected),
+      isServing: () => served.isCurrent,
+      position: () => served.latestPosition,
+      slots: () => ({ first: served.lastEntry.seq, last: served.finishedSlot }),
+    });
+  }
+}
+
+/** Whether a query's outcome outside the order is as good as an ordered one. */
+function mayVouch({ parameters = {}, service }: ReadContext): boolean {
+  return reliesOnRealm(parameters) && service.readsWithSlot?.verified !== true;
+}
