@@ -120,7 +120,7 @@ test.each([
       parameters: defaultParameters(3),
       hash: digestOf,
       service: diary,
-      clientPolicy: { type: "open" },
+      clientPolicy: { type: "list", clients: new Set([keyOf("reader")]) },
       outbox,
       port,
       jobs: new Jobs(port),
