@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { Duplex } from "node:stream";
 import { discard } from "@destiny/client/attachments/discard";
 import { TRANSFER_BYTES_MAX, TRANSFER_PATH } from "@destiny/client/attachments/transfer-messages";
 import { RELAY_SOCKET } from "@destiny/core/wire/clients/relayed";
@@ -9,6 +10,7 @@ import { pathOf, refuseQuery, wholeNumberOf } from "./http/target.ts";
 import { addressOf } from "./http/trusted-proxies.ts";
 import { asksForWebSocket, offeredBytes, webSocketUpgrade } from "./http/web-socket.ts";
 import type { ClientRelays, OpenRelay } from "./relay/client-relays.ts";
+import { sendInPieces } from "./relay/send-in-pieces.ts";
 
 const RELAY_PATH = "/relay";
 /** Maximum body of one request to a relay, which is as much as a client may have in flight. */
@@ -27,7 +29,7 @@ export async function relayRoute(request: IncomingMessage, relays: ClientRelays)
   if (asksForWebSocket(request)) {
     const hello = Uint8Array.from(offeredBytes(request, RELAY_SOCKET.helloPrefix) ?? []);
     const relay = relays.open(hello, addressOf(request));
-    const upgrade = await webSocketUpgrade(request, (socket) => beginOn(socket, relay));
+    const upgrade = await webSocketUpgrade(request, (socket) => beginOn(socket, request.socket, relay));
     return { status: 101, headers: {}, body: "", upgrade };
   }
   if (request.method !== "POST") throw methodNotAllowedError("POST");
@@ -48,7 +50,7 @@ export async function relayRoute(request: IncomingMessage, relays: ClientRelays)
   return { status: 200, headers, body: "", stream: begin, hasOwnLimit: true };
 }
 
-function beginOn(socket: WebSocket, { name, begin }: OpenRelay): void {
+function beginOn(socket: WebSocket, connection: Duplex, { name, begin }: OpenRelay): void {
   socket.on("error", () => socket.terminate()).send(name);
   const relay = begin({
     get writableLength() {
@@ -57,7 +59,7 @@ function beginOn(socket: WebSocket, { name, begin }: OpenRelay): void {
     get writableEnded() {
       return socket.readyState !== socket.OPEN;
     },
-    write: (frame) => socket.send(frame),
+    write: (frame) => sendInPieces(frame, socket, connection),
     end: () => socket.close(),
     destroy: () => socket.terminate(),
     once: (event, listener) => socket.once(event, listener),

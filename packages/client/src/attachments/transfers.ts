@@ -2,7 +2,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { errorText } from "@destiny/core/kernel/thrown";
 import type { OrderPosition } from "@destiny/core/replica/base/order-position";
 import { Writer } from "@destiny/core/wire/writer";
-import { Countdown } from "@destiny/system/time/running-time";
+import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import { discard } from "./discard.ts";
 import {
   CHUNK_BYTES,
@@ -99,9 +99,12 @@ export class Transfers {
   readonly #cluster: Digest;
   readonly #key: TicketKey;
   readonly #exchange: Exchange;
+  readonly #line: Timing;
   readonly #windows = new Map<ReplicaId, { window: TransferWindow; runs: number }>();
 
-  constructor(cluster: Digest, key: TicketKey, exchange: Exchange) {
+  /** `line` times the waits for answers. */
+  constructor(cluster: Digest, key: TicketKey, exchange: Exchange, line: Timing = REAL_TIMING) {
+    this.#line = line;
     this.#cluster = cluster;
     this.#key = key;
     this.#exchange = exchange;
@@ -214,7 +217,7 @@ export class Transfers {
     signal?.throwIfAborted();
     const own = new AbortController();
     const forget = onAbort(signal, () => own.abort());
-    const deadline = new Countdown(patienceMillis, () => own.abort());
+    const deadline = new this.#line.Countdown(patienceMillis, () => own.abort());
     try {
       return decodeTransferAnswer(await this.#exchange(replica, request, own.signal));
     } catch (cause) {

@@ -66,13 +66,13 @@ function errorOfBarrier(error: unknown): AttachmentError {
 }
 
 function portOf(client: Client, claims: UploadClaims, lifetime: AbortSignal): AttachmentPort {
-  const { transfers, key, timing } = client;
+  const { transfers, key, timing, line } = client;
   if (transfers === undefined) throw new AttachmentError("unsupported", "these links carry no attachments");
   return {
     timing,
     lifetime,
     claims,
-    transfers: new Transfers(client.cluster.cluster, key, transfers.exchange),
+    transfers: new Transfers(client.cluster.cluster, key, transfers.exchange, line),
     order: () => [client.coordinator ?? 0, ...client.ranking.besides(client.coordinator ?? 0)],
     epoch: () => client.cluster.epoch ?? 0,
     faulty: () => client.cluster.faults.f,

@@ -10,6 +10,7 @@ import { EpochVerifiers } from "../epochs/epoch-proofs.ts";
 import { notifyEpoch } from "../epochs/on-epoch.ts";
 import { encodeLineage } from "../epochs/own-lineage.ts";
 import { expectedCallerOf } from "../links/client-identity.ts";
+import { Line } from "../links/line.ts";
 import { LinkPool } from "../links/link-pool.ts";
 import type { LinkEvents } from "../links/link-user.ts";
 import { SharedLinks } from "../links/shared-links.ts";
@@ -47,7 +48,10 @@ export class Client {
   readonly window: Session["window"];
   /** Executes single operations, which share requests. */
   readonly calls: Calls;
+  /** The clock for callers' time-outs and for measurements. */
   readonly timing: Timing;
+  /** The clock for waits after which the client asks again or elsewhere. */
+  readonly line: Line;
   listener: ClientListener | undefined;
   readonly #parts: ClientParts;
   readonly #pool: SharedLinks;
@@ -76,6 +80,7 @@ export class Client {
   constructor(parts: ClientParts, probe?: Probe) {
     const { cluster, options, key, pool, timing = REAL_TIMING } = parts;
     this.timing = timing;
+    this.line = pool.line ?? new Line(timing);
     this.#timer = new SessionTimer(timing, (now) => this.#session.tick(now));
     this.calls = new Calls(parts.queue ?? new CallQueue(options.queueMax, timing), timing);
     this.id = toDigest(key.publicKey);
@@ -319,6 +324,7 @@ export class Client {
       trusts: (replica) => this.#links.get(replica)?.isTrusted === true,
       verify: (job) => void this.#verify(job),
       addLineage: (reply) => this.#lineage.addKnown(reply),
+      stoodMicros: () => this.line.stoodMillis * 1000,
       wake: (at) => this.#timer.wake(at),
       report: (replica) => void this.#misbehaviour.set(replica, (this.#misbehaviour.get(replica) ?? 0) + 1),
     };

@@ -4,6 +4,7 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { Dialer } from "./dialer.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
 import type { OpenSocket } from "./open-socket.ts";
+import { Line } from "./line.ts";
 import { clientContext } from "./open-tls.ts";
 
 const replica = await FakeReplica.listen(0);
@@ -37,7 +38,10 @@ function dial(idle: boolean, open?: OpenSocket) {
     late: vi.fn(),
     closed: vi.fn(),
   };
-  const dialer = new Dialer({ address: replica.address, context: clientContext(), openSocket }, link);
+  const dialer = new Dialer(
+    { address: replica.address, context: clientContext(), line: new Line(), openSocket },
+    link,
+  );
   dialers.push(dialer);
   dialer.start();
   return link;

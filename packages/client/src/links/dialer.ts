@@ -1,5 +1,5 @@
 import type { TLSSocket } from "node:tls";
-import { Countdown } from "@destiny/system/time/running-time";
+import type { Countdown } from "@destiny/system/time/running-time";
 import { type HandshakeQueue, handshakeQueueOf } from "./handshake-queue.ts";
 import { type LinkOptions, tlsOptionsOf } from "./link-options.ts";
 import { type OpenSocket, openSocket } from "./open-socket.ts";
@@ -39,7 +39,7 @@ export class Dialer {
   #leaveQueue: (() => void) | undefined;
   #leaveIdleDials: (() => void) | undefined;
   #redialTimer: NodeJS.Timeout | undefined;
-  #welcomeTimeout: Countdown | undefined;
+  #welcomeTimeout: Pick<Countdown, "stop"> | undefined;
   #welcomedAt = Number.POSITIVE_INFINITY;
   #failureCount = 0;
   #isLate = false;
@@ -100,7 +100,7 @@ export class Dialer {
   }
 
   #open(): void {
-    const { address, openSocket: open = openSocket, welcomeMillis = WELCOME_MILLIS } = this.#options;
+    const { address, line, openSocket: open = openSocket, welcomeMillis = WELCOME_MILLIS } = this.#options;
     const attempt = new AbortController();
     let isReached = false;
     const reach: OpenSocket = async (target, signal) => {
@@ -109,7 +109,7 @@ export class Dialer {
       return socket;
     };
     this.#disconnect = (reason) => attempt.abort(reason);
-    this.#welcomeTimeout = new Countdown(welcomeMillis, () => this.#onLate(welcomeMillis, isReached));
+    this.#welcomeTimeout = new line.Countdown(welcomeMillis, () => this.#onLate(welcomeMillis, isReached));
     openTls(
       { host: address.clientHost, port: address.clientPort },
       tlsOptionsOf(this.#options),
@@ -122,7 +122,8 @@ export class Dialer {
     const reason = new Error(`no welcome within ${millis} ms`);
     this.#isLate = true;
     if (!isReached || millis >= REACHED_MILLIS) return this.disconnect(reason);
-    this.#welcomeTimeout = new Countdown(REACHED_MILLIS - millis, () => this.disconnect(reason));
+    const { line } = this.#options;
+    this.#welcomeTimeout = new line.Countdown(REACHED_MILLIS - millis, () => this.disconnect(reason));
     this.#link.late(reason);
   }
 

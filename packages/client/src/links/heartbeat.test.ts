@@ -25,7 +25,7 @@ test.each([
     seen.push(`fails at ${Date.now() / 1000}`);
     heartbeat.stop();
   };
-  const heartbeat = new Heartbeat({ write }, fail, tick);
+  const heartbeat = new Heartbeat({ write }, fail, { stoodMillis: 0 }, tick);
   if (sends) heartbeat.onSent();
   vi.advanceTimersByTime(60_000);
   expect(seen).toEqual(events);

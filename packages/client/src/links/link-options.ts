@@ -3,6 +3,7 @@ import type { ConnectionOptions, SecureContext } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ReplicaAddress } from "../cluster-description.ts";
 import { CLIENT_PROTOCOLS } from "./client-protocols.ts";
+import type { Line } from "./line.ts";
 import type { OpenSocket } from "./open-socket.ts";
 
 /** As `HandshakeQueue.enter`, for a link to this replica. */
@@ -12,6 +13,8 @@ export type QueueHandshake = (replica: ReplicaId, start: () => void) => () => vo
 export interface LinkOptions {
   readonly address: ReplicaAddress;
   readonly context: SecureContext;
+  /** Counts the bytes that arrive, and times the waits for the replica. */
+  readonly line: Line;
   /** Opens the TCP connection; a direct one by default. */
   readonly openSocket?: OpenSocket | undefined;
   /** The time between the ticks of the `Heartbeat`. */

@@ -6,6 +6,7 @@ import type { EpochNotice } from "../epochs/epoch-notice.ts";
 import { LaterEpochError, OtherCertificateError } from "../epochs/errors.ts";
 import { fetchEpochPage } from "./fetch-epochs.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
+import { Line } from "./line.ts";
 import type { LinkOptions } from "./link-options.ts";
 import type { LinkUser } from "./link-user.ts";
 import type { OpenSocket } from "./open-socket.ts";
@@ -35,6 +36,8 @@ export interface LinkSource {
    * there is no such replica.
    */
   open(replica: ReplicaId, user: LinkUser): Link | null;
+  /** The clock that stands while the bytes of these links arrive. */
+  readonly line?: Line | undefined;
   /** Whether the replica has welcomed a link of this process since the last failure of one. */
   isWelcoming?(replica: ReplicaId): boolean;
   /** Whether the links serve one client only, so that closing one frees a place at its replica. */
@@ -73,6 +76,7 @@ export interface LinkPoolOptions {
  */
 export class LinkPool implements LinkSource {
   readonly epochs: EpochFollower;
+  readonly line: Line = new Line();
   readonly #locate: (address: ReplicaAddress) => ReplicaAddress;
   readonly #openSocket: OpenSocket | undefined;
   readonly #times: LinkPoolOptions["times"];
@@ -118,10 +122,14 @@ export class LinkPool implements LinkSource {
   }
 
   get transfers(): TransferLinks {
-    this.#transfers ??= new TransferLinks((replica) => {
-      const address = this.epochs.cluster.replicas[replica];
-      return address && this.#locate(address);
-    }, this.#openSocket);
+    this.#transfers ??= new TransferLinks(
+      (replica) => {
+        const address = this.epochs.cluster.replicas[replica];
+        return address && this.#locate(address);
+      },
+      this.#openSocket,
+      this.line,
+    );
     return this.#transfers;
   }
 
@@ -154,6 +162,7 @@ export class LinkPool implements LinkSource {
     return new ReplicaLink({
       ...this.#times,
       address,
+      line: this.line,
       context: clientContext(),
       openSocket: this.#openSocket,
       epoch: this.#epoch,

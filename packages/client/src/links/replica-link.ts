@@ -164,10 +164,11 @@ export class ReplicaLink {
       // Convert to a plain Uint8Array, because `Buffer.slice` returns a view where a copy is needed.
       const bytes = new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length);
       if (!parser.push(bytes)) fail(new Error("bytes that are no frame"));
+      this.#options.line.onBytes(socket, chunk.length, parser.pendingBytes > 0);
     });
     this.#writer = new RequestWriter(socket);
     this.#binding = bindingOf(socket);
-    this.#heartbeat = new Heartbeat(this.#writer, fail, this.#options.heartbeatMillis);
+    this.#heartbeat = new Heartbeat(this.#writer, fail, this.#options.line, this.#options.heartbeatMillis);
     for (const attachment of this.#users.values()) this.#sendHello(attachment);
   }
 

@@ -22,6 +22,7 @@ interface LatestEvents {
  */
 export class SharedLinks {
   readonly epochs: LinkSource["epochs"];
+  readonly line: LinkSource["line"];
   /** The number of messages that have been sent. */
   sentCount = 0;
   readonly #pool: LinkSource;
@@ -29,6 +30,7 @@ export class SharedLinks {
 
   constructor(pool: LinkSource) {
     this.epochs = pool.epochs;
+    this.line = pool.line;
     this.#pool = pool;
   }
 

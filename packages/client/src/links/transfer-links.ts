@@ -3,7 +3,7 @@ import type { TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import { Countdown } from "@destiny/system/time/running-time";
+import type { Countdown } from "@destiny/system/time/running-time";
 import {
   type Exchange,
   splitTransferFrame,
@@ -13,6 +13,7 @@ import {
 } from "../attachments/transfer-messages.ts";
 import type { ReplicaAddress } from "../cluster-description.ts";
 import { OtherCertificateError } from "../epochs/errors.ts";
+import { Line } from "./line.ts";
 import type { OpenSocket } from "./open-socket.ts";
 import { clientContext, fingerprintOf, openTls } from "./open-tls.ts";
 
@@ -29,10 +30,16 @@ type Address = Pick<ReplicaAddress, "clientHost" | "clientPort" | "fingerprint">
 export class TransferLinks {
   readonly #addressOf: (replica: ReplicaId) => Address | undefined;
   readonly #openSocket: OpenSocket | undefined;
+  readonly #line: Line;
   readonly #links = new Map<string, TransferLink>();
 
   /** `addressOf` is asked for each request, so it can follow epochs. */
-  constructor(addressOf: (replica: ReplicaId) => Address | undefined, openSocket?: OpenSocket) {
+  constructor(
+    addressOf: (replica: ReplicaId) => Address | undefined,
+    openSocket?: OpenSocket,
+    line: Line = new Line(),
+  ) {
+    this.#line = line;
     this.#addressOf = addressOf;
     this.#openSocket = openSocket;
   }
@@ -43,7 +50,8 @@ export class TransferLinks {
     if (address === undefined) throw new Error("the cluster has no such member");
     const name = `${address.clientHost} ${address.clientPort} ${address.fingerprint}`;
     const link =
-      this.#links.get(name) ?? new TransferLink(address, this.#openSocket, () => this.#links.delete(name));
+      this.#links.get(name) ??
+      new TransferLink(address, this.#openSocket, this.#line, () => this.#links.delete(name));
     this.#links.set(name, link);
     return link.exchange(request, signal);
   };
@@ -62,12 +70,14 @@ interface Pending {
 class TransferLink {
   readonly #pending = new Map<number, Pending>();
   readonly #lifetime = new AbortController();
+  readonly #line: Line;
   #socket: TLSSocket | undefined;
   #number = 0;
   #idle: NodeJS.Timeout | undefined;
-  #silence: Countdown | undefined;
+  #silence: Pick<Countdown, "stop"> | undefined;
 
-  constructor(address: Address, openSocket: OpenSocket | undefined, onEnded: () => void) {
+  constructor(address: Address, openSocket: OpenSocket | undefined, line: Line, onEnded: () => void) {
+    this.#line = line;
     const { clientHost: host, clientPort: port } = address;
     const { signal } = this.#lifetime;
     signal.addEventListener("abort", onEnded);
@@ -118,6 +128,7 @@ class TransferLink {
     });
     socket.on("data", (chunk: Buffer) => {
       if (unlessMalformed(() => parser.push(chunk)) !== true) this.end(new Error("it sent an invalid frame"));
+      this.#line.onBytes(socket, chunk.length, parser.pendingBytes > 0);
     });
     for (const [number, { request }] of this.#pending) this.#write(number, request);
   }
@@ -133,7 +144,7 @@ class TransferLink {
     clearTimeout(this.#idle);
     this.#socket?.ref();
     this.#silence?.stop();
-    this.#silence = new Countdown(SILENCE_MILLIS, () => this.end(new Error("it does not answer")));
+    this.#silence = new this.#line.Countdown(SILENCE_MILLIS, () => this.end(new Error("it does not answer")));
   }
 
   /** After a request that was given up, the connection may be dead, so the next request gets a new one. */

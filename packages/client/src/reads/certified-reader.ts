@@ -108,6 +108,8 @@ interface PendingRead {
 export class CertifiedReader {
   readonly isRelayed: boolean;
   readonly timing: Timing;
+  /** The clock for the waits for replicas. */
+  readonly line: Timing;
   /** The public key that signs the requests. */
   readonly key: Digest;
   /** The reader that private events name: the key, or its user. */
@@ -147,6 +149,7 @@ export class CertifiedReader {
     this.caller = callerOf(signer);
     this.user = key?.user;
     const pool: LinkSource = links ?? new LinkPool(cluster);
+    this.line = pool.line ?? timing;
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
     this.#links = new ReadLinks(
       { preamble: cluster, key: signer, pool, timing },
@@ -236,7 +239,7 @@ export class CertifiedReader {
         if (within !== undefined && within !== this.#cluster) return fail(new EpochEndedError());
         running = new RunningRead({
           faults: this.cluster.faults,
-          timing: this.timing,
+          timing: this.line,
           first: position % this.cluster.faults.n,
           others: () => this.#ranking().besides(position),
           preferred,

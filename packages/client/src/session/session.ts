@@ -228,7 +228,7 @@ export class Session {
   /** Handles the timer requested by {@link SessionPort.wake}. Early or extra calls are harmless. */
   tick(now: Micros): void {
     if (this.#closed) return;
-    this.queue.expire(this.#submissions, now);
+    if (this.queue.expire(this.#submissions, now)) this.#moves.onExpired();
     this.#links.tick(now);
     this.advance(now);
   }

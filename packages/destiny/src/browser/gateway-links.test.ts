@@ -135,7 +135,7 @@ test.each([
   ["before it answers", false],
   ["after its welcome", true],
 ])("a gateway that freezes %s is left for the next one", async (_, welcomes) => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const first = await openGateway();
   const second = await openGateway();
   first.state.frozen = !welcomes;
@@ -153,7 +153,7 @@ test.each([
 });
 
 test("an idle gateway is kept while it sends heartbeats, and left when they end although it answers requests", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const gateway = await openGateway();
   const { events, link } = openLinks([gateway.url]);
   await eventually(() => expect(gateway.streams).toHaveLength(1));
@@ -271,7 +271,7 @@ test("a read's answer from a gateway in a later epoch than the client's arrives 
 });
 
 test("a page ends the relay and the link that it no longer needs, and follows the gateway's pace", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const first = await openGateway();
   const second = await openGateway();
   const links = new GatewayLinks([first.url, second.url]);
@@ -295,7 +295,7 @@ test("a page ends the relay and the link that it no longer needs, and follows th
 });
 
 test("a page uses requests if its WebSocket never opens, and learns why the gateway ends its relay", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const close = vi.fn();
   vi.stubGlobal(
     "WebSocket",
@@ -313,7 +313,7 @@ test("a page uses requests if its WebSocket never opens, and learns why the gate
 });
 
 test("a page waits longer for its only gateway if that has many pages", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const gateway = await openGateway();
   const { events, link } = openLinks([gateway.url]);
   await eventually(() => expect(gateway.streams).toHaveLength(1));
@@ -326,7 +326,7 @@ test("a page waits longer for its only gateway if that has many pages", async ()
 });
 
 test("a page waits longer for its only gateway after each failure", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const gateway = await openGateway();
   gateway.state.frozen = true;
   const { events, link } = openLinks([gateway.url]);
@@ -337,7 +337,7 @@ test("a page waits longer for its only gateway after each failure", async () => 
 });
 
 test("further links do not make a page try a failed gateway more often", async () => {
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
   const fetch = vi.fn().mockRejectedValue(new Error("refused"));
   vi.stubGlobal("fetch", fetch);
   const { events, links } = openLinks(["http://gateway.invalid"]);

@@ -1,5 +1,6 @@
 import type { EpochFollower, PageSource } from "@destiny/client/epochs/epoch-follower";
 import { pagesOfGateway } from "@destiny/client/epochs/gateway-pages";
+import { Line } from "@destiny/client/links/line";
 import type { Link } from "@destiny/client/links/link-pool";
 import type { LinkUser } from "@destiny/client/links/link-user";
 import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
@@ -56,6 +57,7 @@ interface Gateway {
 export class GatewayLinks {
   readonly isExclusive = true;
   readonly epochs: EpochFollower | undefined;
+  readonly line: Line = new Line();
   readonly transfers: GatewayTransfers;
   readonly #gateways: readonly Gateway[];
   readonly #token: string | undefined;
@@ -65,7 +67,7 @@ export class GatewayLinks {
 
   constructor(gateways: readonly string[], epochs?: EpochFollower, token?: string) {
     this.#token = token;
-    this.transfers = new GatewayTransfers(gateways, token);
+    this.transfers = new GatewayTransfers(gateways, token, this.line);
     this.epochs = epochs;
     this.#gateways = gateways.map((url) => ({
       url,
@@ -128,7 +130,7 @@ export class GatewayLinks {
       patienceMillis: () => this.#patienceWith(gateway),
       ended: (reason) => this.#ended(gateway, reason),
     };
-    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.#token);
+    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.line, this.#token);
     gateway.dialled.set(replica, path.user);
     gateway.relay.send(replica, new Uint8Array(0));
   }

@@ -1,4 +1,5 @@
 import { gatewayHeaders } from "@destiny/client/epochs/gateway-pages";
+import type { Line } from "@destiny/client/links/line";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { asError } from "@destiny/core/kernel/thrown";
 import { REPLY_BYTES_MAX } from "@destiny/core/wire/clients/client-protocol";
@@ -39,7 +40,10 @@ const POST_BYTES_MAX = 4_194_304;
  * connection.
  */
 const POST_MILLIS_MAX = 35_000;
-/** One heartbeat in so many is acknowledged. A gateway ends the relay after 60 without an acknowledgement. */
+/**
+ * The page acknowledges once in the time of so many heartbeats, also while they wait behind other bytes. A gateway
+ * ends the relay after 60 without an acknowledgement.
+ */
 const ACKNOWLEDGE_EVERY = 15;
 
 /** What a relay tells. */
@@ -67,17 +71,19 @@ export class GatewayRelay {
   readonly #abort = new AbortController();
   readonly #waiting: Uint8Array[] = [];
   readonly #silence: SilenceWatch;
+  readonly #line: Line;
   readonly #hello: Uint8Array;
   readonly #parser = new FrameParser(REPLY_BYTES_MAX + RELAYED_OVERHEAD_BYTES, (frame) =>
     this.#receive(decodeRelayed(frame)),
   );
   #socket: RelaySocket | undefined;
   #hasRequestedStream = false;
-  #heartbeats = 0;
+  #acknowledgedAt = Number.NEGATIVE_INFINITY;
   #name: string | undefined;
   #posting = false;
 
-  constructor(gateway: string, hello: Uint8Array, events: RelayEvents, token?: string) {
+  constructor(gateway: string, hello: Uint8Array, events: RelayEvents, line: Line, token?: string) {
+    this.#line = line;
     this.#headers = gatewayHeaders(token);
     this.#url = `${gateway.replace(/\/+$/, "")}/relay`;
     this.#events = events;
@@ -88,6 +94,7 @@ export class GatewayRelay {
       },
       (millis) => this.#end(new Error(`${this.#url} has been silent for ${millis} ms`)),
       events.patienceMillis,
+      line,
     );
     this.#hello = hello;
     for (const feature of [PACE, TAKES_REPORTS, SIGNS_HELLOS, TAKES_TIMES])
@@ -165,7 +172,9 @@ export class GatewayRelay {
 
   #onBytes(bytes: Uint8Array): void {
     if (!this.#parser.push(bytes)) throw new Error(`${this.#url} sends bytes that are no frame`);
+    this.#line.onBytes(this, bytes.length, this.#parser.pendingBytes > 0);
     this.#silence.heard();
+    this.#acknowledgeIfDue();
   }
 
   #onPace({ message }: Relayed): void {
@@ -179,13 +188,14 @@ export class GatewayRelay {
     if (relayed.replica === HANG_UP)
       return this.#end(new Error(`${this.#url} ended: ${decodeBroken(relayed.message)}`));
     if (!isHeartbeat(relayed)) return this.#events.receive(relayed);
-    if (this.#heartbeats % ACKNOWLEDGE_EVERY === 0) this.#acknowledge();
-    this.#heartbeats += 1;
     this.#events.epoch(epochOfHeartbeat(relayed));
   }
 
   /** Sends an empty request beside the messages, which may take long. */
-  #acknowledge(): void {
+  #acknowledgeIfDue(): void {
+    const now = performance.now();
+    if (now - this.#acknowledgedAt < ACKNOWLEDGE_EVERY * this.#silence.heartbeatMillis) return;
+    this.#acknowledgedAt = now;
     if (this.#name === undefined || this.#sendOverSocket(new Uint8Array(0))) return;
     // A gateway that is gone is noticed by its silence.
     this.#request(`${this.#url}/${this.#name}`, new Uint8Array(0)).catch(() => undefined);
@@ -215,8 +225,10 @@ export class GatewayRelay {
 
   async #postInTime(body: Uint8Array): Promise<void> {
     if (this.#sendOverSocket(body)) return;
-    const late = setTimeout(() => this.#end(new Error(`${this.#url} does not answer`)), POST_MILLIS_MAX);
-    await this.#request(`${this.#url}/${this.#name}`, body).finally(() => clearTimeout(late));
+    const late = this.#line.inBackground(POST_MILLIS_MAX, () =>
+      this.#end(new Error(`${this.#url} does not answer`)),
+    );
+    await this.#request(`${this.#url}/${this.#name}`, body).finally(() => late.stop());
   }
 
   #take(): Uint8Array {

@@ -5,6 +5,7 @@ import {
   TRANSFER_PATH,
 } from "@destiny/client/attachments/transfer-messages";
 import { gatewayHeaders } from "@destiny/client/epochs/gateway-pages";
+import type { Line } from "@destiny/client/links/line";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { Writer } from "@destiny/core/wire/writer";
 
@@ -12,10 +13,12 @@ import { Writer } from "@destiny/core/wire/writer";
 export class GatewayTransfers {
   readonly #gateways: readonly string[];
   readonly #token: string | undefined;
+  readonly #line: Line;
   readonly #chosen = new Map<ReplicaId, number>();
   readonly #doubted = new Set<ReplicaId>();
 
-  constructor(gateways: readonly string[], token: string | undefined) {
+  constructor(gateways: readonly string[], token: string | undefined, line: Line) {
+    this.#line = line;
     this.#gateways = gateways.map((url) => url.replace(/\/+$/, ""));
     this.#token = token;
   }
@@ -29,9 +32,12 @@ export class GatewayTransfers {
     const url = `${gateway}${TRANSFER_PATH}${replica}`;
     const { ok, status, body, headers } = await fetch(url, { ...init, headers: gatewayHeaders(this.#token) });
     const answer = new Writer(Math.min(TRANSFER_BYTES_MAX, Number(headers.get("Content-Length")) >>> 0));
-    for await (const part of body === null ? [] : partsOf<Uint8Array>(body))
+    for await (const part of body === null ? [] : partsOf<Uint8Array>(body)) {
       if (answer.raw(part).length > TRANSFER_BYTES_MAX)
         throw new Error(`${gateway} sends too long an answer`);
+      this.#line.onBytes(answer, part.length, true);
+    }
+    this.#line.onBytes(answer, 0, false);
     if (!ok) throw new Error(`${gateway} answers with status ${status}`);
     return answer.finish();
   };

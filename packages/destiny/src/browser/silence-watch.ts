@@ -1,4 +1,5 @@
 import { HEARTBEAT_MILLIS } from "@destiny/core/wire/clients/relayed";
+import type { Countdown, Timing } from "@destiny/system/time/running-time";
 
 /** The gateway is probed when a heartbeat is late by this time. */
 const LATE_MILLIS = 1_000;
@@ -15,10 +16,17 @@ export class SilenceWatch {
   readonly #probe: () => void;
   readonly #giveUp: (silentMillis: number) => void;
   readonly #patienceMillis: () => number;
-  #timer: ReturnType<typeof setTimeout> | undefined;
+  readonly #line: Timing;
+  #timer: Pick<Countdown, "stop"> | undefined;
   #stopped = false;
 
-  constructor(probe: () => void, giveUp: (silentMillis: number) => void, patienceMillis: () => number) {
+  constructor(
+    probe: () => void,
+    giveUp: (silentMillis: number) => void,
+    patienceMillis: () => number,
+    line: Timing,
+  ) {
+    this.#line = line;
     this.#patienceMillis = patienceMillis;
     this.#probe = probe;
     this.#giveUp = giveUp;
@@ -28,16 +36,16 @@ export class SilenceWatch {
   /** The gateway has shown that it runs. */
   heard(): void {
     if (this.#stopped) return;
-    clearTimeout(this.#timer);
+    this.#timer?.stop();
     const probeMillis = this.heartbeatMillis + LATE_MILLIS + this.#patienceMillis();
-    this.#timer = setTimeout(() => {
-      this.#timer = setTimeout(() => this.#giveUp(probeMillis + GIVE_UP_MILLIS), GIVE_UP_MILLIS);
+    this.#timer = this.#line.inBackground(probeMillis, () => {
+      this.#timer = this.#line.inBackground(GIVE_UP_MILLIS, () => this.#giveUp(probeMillis + GIVE_UP_MILLIS));
       this.#probe();
-    }, probeMillis);
+    });
   }
 
   stop(): void {
     this.#stopped = true;
-    clearTimeout(this.#timer);
+    this.#timer?.stop();
   }
 }

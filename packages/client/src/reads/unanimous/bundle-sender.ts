@@ -4,6 +4,7 @@ import type { ReadReason } from "@destiny/core/replica/base/read-plan";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
 import { ReadRefusal, type ReadReply } from "@destiny/core/wire/clients/client-reads";
+import { millisAtLeastRate } from "@destiny/core/wire/clients/least-rate";
 import { decodeBundleAnswer, encodeBundle, NONCE_BYTES } from "@destiny/core/wire/clients/unanimous-reads";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -11,6 +12,7 @@ import { type Ed25519, openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import type { Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../../cluster-description.ts";
 import { expectedCallerOf } from "../../links/client-identity.ts";
+import type { Line } from "../../links/line.ts";
 import type { LinkSource } from "../../links/link-pool.ts";
 import { reasonAt, type Vouched, verifyVouches } from "../../proofs/verify-vouches.ts";
 import { VouchSignatures } from "../../proofs/vouch-signatures.ts";
@@ -45,8 +47,8 @@ export interface ReadingClient {
   readonly coordinator: ReplicaId | null;
   readonly ranking: Ranking;
   readonly isLinked: boolean;
-  /** Whether the members of the epoch can sign a bundle together with others. */
   readonly timing: Timing;
+  readonly line: Line;
   submit(operation: Uint8Array): Promise<unknown>;
 }
 
@@ -102,7 +104,7 @@ export class BundleSender {
 
   /** Needs {@link canVerify} and a linked client. Calls `done` once and later, unless {@link reset} comes first. */
   send(queries: readonly Uint8Array[], needsPosition: boolean, done: OnAnswer): void {
-    const { timing, coordinator } = this.client;
+    const { timing, line, coordinator } = this.client;
     const { signatures, links } = this.#epoch ?? this.#enterEpoch();
     const nonce = this.#cryptography.randomBytes(NONCE_BYTES);
     const expected = expectedCallerOf(this.client.key);
@@ -115,20 +117,21 @@ export class BundleSender {
       expected,
     });
     const began = timing.runningMillis();
+    const stood = line.stoodMillis;
     const replica = this.client.ranking.collector(coordinator ?? 0, began * 1000);
     const end = (answer: Vouched | ReadReason): void => {
       stop();
       const outcomes = typeof answer === "object" ? answer.outcomes : [undefined];
       const missing = outcomes.indexOf(undefined);
       this.setback = missing < 0 ? "member-late" : reasonAt(answer, missing);
-      this.#count(replica, began, queries.length, outcomes);
+      this.#count(replica, began, line.stoodMillis - stood, queries.length, outcomes);
       done(answer);
     };
     const onReply = (outcome: ReadReply["outcome"]): void =>
       end(this.#verify(outcome, digestOf(request), signatures, needsPosition));
     const poll = { replica, topic: ReadTopic.Unanimous, request, done: onReply };
     const cancel = links.start(poll);
-    const timer = timing.inBackground(BUNDLE_MILLIS_MAX, () => end("member-late"));
+    const timer = line.inBackground(BUNDLE_MILLIS_MAX, () => end("member-late"));
     const stop = (): void => {
       this.#underWay.delete(stop);
       timer.stop();
@@ -174,7 +177,13 @@ export class BundleSender {
     return { times: outcome.times, ...vouched };
   }
 
-  #count(replica: ReplicaId, began: number, queries: number, outcomes: Vouched["outcomes"]): void {
+  #count(
+    replica: ReplicaId,
+    began: number,
+    stoodMillis: number,
+    queries: number,
+    outcomes: Vouched["outcomes"],
+  ): void {
     const now = this.client.timing.runningMillis();
     let count = 0;
     let bytes = 0;
@@ -182,7 +191,9 @@ export class BundleSender {
       if (outcome !== undefined) count += 1;
       if (outcome?.ok === true) bytes += outcome.result.length;
     }
-    const netMillis = Math.max(0, now - began - bytes / BYTES_PER_MILLI);
+    // Only the results excuse a collector, so that it gains nothing by sending other bytes.
+    const forBytes = Math.max(bytes / BYTES_PER_MILLI, Math.min(stoodMillis, millisAtLeastRate(bytes)));
+    const netMillis = Math.max(0, now - began - forBytes);
     const { ranking, coordinator } = this.client;
     ranking.onCollected(replica, coordinator ?? 0, count < queries ? null : netMillis * 1000, now * 1000);
     this.account.onAnswered(netMillis, count / queries, now);

@@ -12,7 +12,7 @@ export interface Read {
   readonly lane: LaneName;
   /** The query as a text. */
   readonly name: string;
-  /** The time in milliseconds at which the read is ordered. */
+  /** The time in milliseconds, by the line's clock, at which the read is ordered. */
   dueAt: number;
   /** The index of the query in its bundle. */
   index: number;

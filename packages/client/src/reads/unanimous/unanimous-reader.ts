@@ -2,15 +2,17 @@ import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import { planRead, type ReadReason } from "@destiny/core/replica/base/read-plan";
 import type { Outcome } from "@destiny/core/wire/clients/reply";
 import { LIMITS } from "@destiny/core/wire/limits";
-import type { Countdown, Timing } from "@destiny/system/time/running-time";
+import type { Timing } from "@destiny/system/time/running-time";
+import { DeadlineError } from "../../client-errors.ts";
 import { follows, reasonAt, type Vouched, type VouchedStates } from "../../proofs/verify-vouches.ts";
 import { BundlePacer, returningBytesOf } from "../../session/queue/bundle-pacer.ts";
-import type { LaneName, OperationCall } from "../../session/queue/call.ts";
+import { type LaneName, type OperationCall, rejectCall } from "../../session/queue/call.ts";
 import type { CallQueue } from "../../session/queue/call-queue.ts";
 import { isQuery } from "../../session/queue/result-window.ts";
 import { PROCESS_READS } from "../process-reads.ts";
 import { BUNDLE_MILLIS_MAX, type BundleSender } from "./bundle-sender.ts";
 import { fitsBundle, type Read, type ReadBundle, takeBundle } from "./read-bundle.ts";
+import { ReadTimer } from "./read-timer.ts";
 
 /** Further reads go to the client's queue, which limits them. */
 const READS_MAX = 8_192;
@@ -53,8 +55,7 @@ export class UnanimousReader {
   #lastCommand: OperationCall | undefined;
   /** The queue's failures that an answered call has followed. The others may still execute. */
   #passedFailures = 0;
-  #timer: Pick<Countdown, "stop"> | undefined;
-  #timerAt = Number.POSITIVE_INFINITY;
+  readonly #timer: ReadTimer;
   readonly #isLive: boolean;
   #live: UnanimousReader | undefined;
 
@@ -63,6 +64,10 @@ export class UnanimousReader {
     this.#queue = queue;
     this.#sender = sender;
     this.#timing = sender.client.timing;
+    this.#timer = new ReadTimer(sender.client, this.#reads, {
+      late: (read) => this.#giveUp(read, "member-late"),
+      expired: (read) => this.#expire(read),
+    });
     this.#pacer = new BundlePacer(
       this.#timing,
       () => this.#send(),
@@ -127,8 +132,7 @@ export class UnanimousReader {
     this.#sender.reset();
     this.#sent.clear();
     this.#accepted = undefined;
-    this.#timer?.stop();
-    this.#timerAt = Number.POSITIVE_INFINITY;
+    this.#timer.stop();
   }
 
   get #isOrdered(): boolean {
@@ -266,27 +270,18 @@ export class UnanimousReader {
     this.#queue.addOperation(call, lane);
   }
 
-  /** At least half of a read's remaining time is left for ordering it. */
   #setDue(read: Read, now: number): void {
     const patience = read.lane === "largeReads" ? BUNDLE_MILLIS_MAX : this.#sender.account.patience;
-    read.dueAt = now + Math.min(patience, (read.call.deadline / 1000 - now) / 2);
-    this.#wakeAt(read.dueAt, now);
+    this.#timer.start(read, patience, now);
   }
 
-  #wakeAt(at: number, now: number): void {
-    if (this.#timerAt <= at) return;
-    this.#timer?.stop();
-    this.#timerAt = at;
-    this.#timer = new this.#timing.Countdown(Math.max(1, Math.ceil(at - now)), () => this.#orderLate());
-  }
-
-  #orderLate(): void {
+  /** The account then closes, because a collector that sends slowly must not fail the next read too. */
+  #expire(read: Read): void {
+    const { call } = read;
     const now = this.#timing.runningMillis();
-    this.#timerAt = Number.POSITIVE_INFINITY;
-    for (const read of this.#reads) {
-      if (read.dueAt > now) this.#wakeAt(read.dueAt, now);
-      else this.#giveUp(read, "member-late");
-    }
+    if (!call.isSettled) this.#sender.account.onAnswered(now - call.queuedAt / 1000, 0, now);
+    rejectCall(call, new DeadlineError("the time ended while bytes were still arriving", true));
+    this.#order(read, "member-late");
   }
 }
 

@@ -36,10 +36,10 @@ export class Moves {
   lacksCandidate = false;
   readonly #parts: MoveParts;
   readonly #budget: MoveBudget;
-  readonly #replyWait = new Stopwatch();
-  readonly #gateWait = new Stopwatch();
+  readonly #replyWait: Stopwatch;
+  readonly #gateWait: Stopwatch;
   /** The part of that wait since the gate's last answer. */
-  readonly #gateSilence = new Stopwatch();
+  readonly #gateSilence: Stopwatch;
   /** A number that differs among clients, and a factor from 1 to 2 that follows from it. */
   #seed: number;
   readonly #jitter: number;
@@ -53,12 +53,15 @@ export class Moves {
   #measuredBytes = 0;
 
   constructor(parts: MoveParts) {
-    const { options, signer } = parts;
+    const { options, signer, port } = parts;
     const [high, low] = [2, 1].map((back) => signer.client.charCodeAt(signer.client.length - back)) as [
       number,
       number,
     ];
     this.#parts = parts;
+    this.#replyWait = new Stopwatch(port);
+    this.#gateWait = new Stopwatch(port);
+    this.#gateSilence = new Stopwatch(port);
     this.#seed = 256 * high + low;
     this.#jitter = 1 + high / 256;
     this.#budget = new MoveBudget(options.faults.f, Math.ceil(options.retryMaxMicros * this.#jitter));
@@ -141,6 +144,11 @@ export class Moves {
     this.endSearch(now);
     if (left === null || !this.#parts.coordination.isChoiceOffered) this.restart();
     else this.#parts.ranking.demote(left, now);
+  }
+
+  /** Called when a call has missed its deadline. A coordinator that sends other bytes must not fail the next one too. */
+  onExpired(): void {
+    for (const wait of [this.#replyWait, this.#gateWait, this.#gateSilence]) wait.excuseNothing();
   }
 
   /** Gives the coordinator its whole time again. */

@@ -174,13 +174,18 @@ export class CallQueue {
     for (const lane of this.#lanes) for (const call of lane.waiting) lane.reject(call, error());
   }
 
-  /** Rejects the calls whose deadline has passed. The session `caller` advances by itself afterwards. */
-  expire(caller: Taker, now: Micros): void {
-    if (now < this.expireAt) return;
+  /**
+   * Rejects the calls whose deadline has passed, and returns whether there were any. The session `caller`
+   * advances by itself afterwards.
+   */
+  expire(caller: Taker, now: Micros): boolean {
+    if (now < this.expireAt) return false;
+    let hasLate = false;
     let earliest = Number.POSITIVE_INFINITY;
     let count = 0;
     const isLate = ({ deadline }: Pick<Call, "deadline">): boolean => {
       if (deadline > now) earliest = Math.min(earliest, deadline);
+      else hasLate = true;
       count += 1;
       return deadline <= now;
     };
@@ -190,6 +195,7 @@ export class CallQueue {
         if (isLate(call)) lane.reject(call, deadlineError(this.takers.first, false));
     this.expireAt = count > MANY_CALLS.count ? Math.max(earliest, now + MANY_CALLS.micros) : earliest;
     for (const taker of this.takers.all) if (taker !== caller) taker.session.advance(now);
+    return hasLate;
   }
 
   #expireTaken(isLate: (item: Pick<Call, "deadline">) => boolean): void {

@@ -38,6 +38,8 @@ export interface SessionPort {
   verify(job: ProofJob): void;
   /** Adds the handovers with which others can verify the reply's proof. */
   addLineage?(reply: VerifiedReply): VerifiedReply;
+  /** The time for which the clock of the client's line has stood so far. It does not count as waiting. */
+  stoodMicros?(): Micros;
   /** Calls {@link Session.tick} at this time or soon after. Only the latest call counts. */
   wake(at: Micros): void;
   /** Reports that a replica sent a message that no correct replica would send. */

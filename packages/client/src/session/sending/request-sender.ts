@@ -32,13 +32,14 @@ export class RequestSender {
   /** Whether the coordinator has refused a request as busy. Nothing is signed until the next reminder. */
   isPaused = false;
   readonly #parts: SessionParts;
-  readonly #sinceReminder = new Stopwatch();
+  readonly #sinceReminder: Stopwatch;
   #interval: Micros;
   #wasBusy = false;
   #hasReminded = false;
 
   constructor(parts: SessionParts) {
     this.#parts = parts;
+    this.#sinceReminder = new Stopwatch(parts.port);
     this.#interval = parts.options.retryMicros;
   }
 

@@ -98,7 +98,7 @@ export const TAKES_TIMES: ReplicaId = 0xfffa;
  * in hexadecimal. The gateway's first message is the relay's name. All other messages carry frames.
  */
 export const RELAY_SOCKET = {
-  /** A frame may span several messages of the page. */
+  /** A frame may span several messages. */
   protocol: "destiny-relay-2",
   helloPrefix: "hello.",
   tokenPrefix: "bearer.",

@@ -1,4 +1,5 @@
 import { createSecureContext } from "node:tls";
+import { Line } from "@destiny/client/links/line";
 import { ReplicaLink } from "@destiny/client/links/replica-link";
 import type { Notice } from "@destiny/core/wire/clients/client-link";
 import { encodeClientMessage, type ReplicaMessage } from "@destiny/core/wire/clients/client-protocol";
@@ -44,7 +45,7 @@ beforeEach(async () => {
   cable = await new Cable(server.port).open();
   const { fingerprint } = certificate;
   const address = { id: 1, clientHost: "127.0.0.1", clientPort: cable.port, fingerprint };
-  link = new ReplicaLink({ address, context: createSecureContext(), heartbeatMillis: 100 });
+  link = new ReplicaLink({ address, context: createSecureContext(), line: new Line(), heartbeatMillis: 100 });
   link.attach({
     ...numberedClient(1),
     events: {
