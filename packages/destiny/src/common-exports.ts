@@ -54,6 +54,7 @@ export type {
   KeyType,
   OrderedCollection,
   OrderedIndex,
+  PageSpan,
   Range,
 } from "@destiny/core/service/interface/collection-types";
 export type { Failure, FailureOptions, FailurePage } from "@destiny/core/service/interface/failures";

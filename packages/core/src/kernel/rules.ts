@@ -55,6 +55,8 @@ const FIRST_LEVEL = {
   binaryRows: 10,
   /** An index can have several keys for one entry, and a range takes `startsWith`. */
   searches: 10,
+  /** A range can end at the cursor `until`, and its page then has a `span`. */
+  pageEnds: 10,
   /** An entry stays in the share of its creator. At level 9, it moves to whoever has enlarged it last. */
   lastingOwners: 10,
   /** Work that fails while no client waits stays in the state, and commands can recur. Level 9 only logs a failure. */

@@ -53,7 +53,9 @@ interface JobOver<State, Job, Context, Held = CollectionOf<State, Job>> {
   /** An index of that collection. The job then visits only the entries that the index lists. */
   readonly index?: keyof IndexKeysOf<Held>;
   /** Narrows the entries, as the range of `count` does. The result must depend only on the argument. */
-  readonly range?: (argument: ArgumentOf<Job>) => Omit<RangeOf<Held, Job>, "reverse" | "after" | "limit">;
+  readonly range?: (
+    argument: ArgumentOf<Job>,
+  ) => Omit<RangeOf<Held, Job>, "reverse" | "after" | "until" | "limit">;
   /** Runs like a command for one entry. If it throws, only its own changes are undone. */
   readonly each: (
     state: State,

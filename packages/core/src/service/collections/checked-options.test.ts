@@ -23,13 +23,13 @@ test.each<["list" | "set", unknown, string]>([
   [
     "list",
     { prefx: "a" },
-    'a range of notes: there is no option "prefx" (did you mean "prefix"?), only prefix, startsWith, from, to, reverse, after, limit',
+    'a range of notes: there is no option "prefx" (did you mean "prefix"?), only prefix, startsWith, from, to, reverse, after, until, limit',
   ],
   ["list", { limit: 0 }, "a range of notes: limit must be a whole number from 1 on"],
   [
     "list",
     "a",
-    "a range of notes: the options must be an object with any of prefix, startsWith, from, to, reverse, after, limit",
+    "a range of notes: the options must be an object with any of prefix, startsWith, from, to, reverse, after, until, limit",
   ],
   ["list", { from: 7 }, "a range of notes: from must be a string"],
   ["list", { reverse: "no" }, "a range of notes: reverse must be a boolean"],

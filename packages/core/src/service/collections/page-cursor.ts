@@ -7,7 +7,13 @@ import { isRow } from "./index-key.ts";
 const TAG = /^c[0-9a-f]{8}\./;
 const FNV_OFFSET = 0x811c_9dc5;
 const FNV_PRIME = 0x0100_0193;
-const REMEDY = "pass the next of a page of the same range, or begin again without after";
+
+/** The members of a range that are cursors. */
+export const CURSOR_NAMES = ["after", "until"] as const;
+export type CursorName = (typeof CURSOR_NAMES)[number];
+
+/** A part of each refusal of a cursor that does not fit its range. */
+export const CURSOR_REMEDY = "pass the next of a page of the same range, or begin again without";
 
 export type ErrorOf = (message: string) => Error;
 
@@ -33,26 +39,36 @@ export function rowInCursor(cursor: string): string {
 }
 
 /** Throws unless the cursor is of this index, direction, prefix and kinds of bounds. */
-export function checkIndexCursor(index: string, rows: Range, cursor: string, errorOf: ErrorOf): void {
+export function checkIndexCursor(
+  index: string,
+  rows: Range,
+  [name, cursor]: [CursorName, string],
+  errorOf: ErrorOf,
+): void {
   const row = rowInCursor(cursor);
   if (row !== cursor && cursor !== cursorOf(index, rows, row))
     throw errorOf(
-      `after belongs to another index, range or direction, or the index was built anew: ${REMEDY}`,
+      `${name} belongs to another index, range or direction, or the index was built anew: ${CURSOR_REMEDY} ${name}`,
     );
 }
 
-/** Throws if no page of a collection in this direction can have ended with `after`. */
-export function checkKeyCursor(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
+/** Throws if no page of a collection in this direction can have ended with its cursors. */
+export function checkKeyCursors(range: Range, isKey: (key: string) => boolean, errorOf: ErrorOf): void {
   const { after } = range;
   // The empty text begins an ascending page, but a descending page would look like that of an empty range.
   if (after === "" && range.reverse && !isKey(after))
-    throw errorOf(`with reverse, no key follows an empty after: ${REMEDY}`);
-  if (!after) return;
-  if (TAG.test(after) && isRow(rowInCursor(after), false) && !isKey(after))
-    throw errorOf(`after belongs to an index: ${REMEDY}`);
+    throw errorOf(`with reverse, no key follows an empty after: ${CURSOR_REMEDY} after`);
+  for (const name of CURSOR_NAMES) {
+    const cursor = range[name];
+    if (!cursor) continue;
+    if (TAG.test(cursor) && isRow(rowInCursor(cursor), false) && !isKey(cursor))
+      throw errorOf(`${name} belongs to an index: ${CURSOR_REMEDY} ${name}`);
+    checkWithin(range, name, errorOf);
+  }
 }
 
 /** Throws if a cursor's position lacks the range's prefix. `from` or `to` may have passed the position. */
-export function checkWithin({ prefix = "" }: Range, position: string, errorOf: ErrorOf): void {
-  if (!position.startsWith(prefix)) throw errorOf(`after lies outside the range: ${REMEDY}`);
+export function checkWithin(range: Range, name: CursorName, errorOf: ErrorOf): void {
+  if (range[name]?.startsWith(range.prefix ?? "") === false)
+    throw errorOf(`${name} lies outside the range: ${CURSOR_REMEDY} ${name}`);
 }

@@ -1,5 +1,5 @@
 import type { Rules } from "../../kernel/rules.ts";
-import type { IndexKey, IndexRange, Range } from "../interface/collection-types.ts";
+import type { IndexKey, IndexRange, PageSpan, Range } from "../interface/collection-types.ts";
 import type { Json } from "../values/canonical-json.ts";
 import { checkOptions } from "../values/counted-options.ts";
 import { freezeClass } from "../values/freeze-class.ts";
@@ -11,7 +11,7 @@ import type { EntryAccess } from "./entry-access.ts";
 import { causeOf } from "./errors.ts";
 import { encodeBeginning, encodeIndexKey, encodeTextPrefix, isRow, rowOf } from "./index-key.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import { type ErrorOf, rowInCursor } from "./page-cursor.ts";
+import { type CursorName, type ErrorOf, rowInCursor } from "./page-cursor.ts";
 
 /** The keys of a collection, or the rows of one of its indexes, in `[from, to)`. */
 export interface Span {
@@ -25,9 +25,15 @@ type Names = Readonly<Record<string, true>>;
 /** The options of ranges, and those of counts and sums. Replies list them, so a further name needs a feature level. */
 export type RangeNames = Readonly<Record<"range" | "bounds" | "indexRange" | "indexBounds", Names>>;
 
-export function rangeNamesOf({ searches }: Rules): RangeNames {
+export function rangeNamesOf({ searches, pageEnds }: Rules): RangeNames {
   const bounds: Names = { prefix: true, ...(searches && { startsWith: true }), from: true, to: true };
-  const range: Names = { ...bounds, reverse: true, after: true, limit: true };
+  const range: Names = {
+    ...bounds,
+    reverse: true,
+    after: true,
+    ...(pageEnds && { until: true }),
+    limit: true,
+  };
   return { range, bounds, indexRange: { equals: true, ...range }, indexBounds: { equals: true, ...bounds } };
 }
 
@@ -47,7 +53,8 @@ export function rangeOfRows(range: IndexRange, names: RangeNames, errorOf: Error
   checkOptions(range, names.indexRange, errorOf);
   checkPaging(range, errorOf);
   const { from, to, limit, reverse = false } = range;
-  const after = rowAfter(range, errorOf);
+  const after = rowAt(range, "after", errorOf);
+  const until = rowAt(range, "until", errorOf);
   const encode: Encode = (name, encoder = encodeIndexKey) => {
     try {
       return encoder(range[name] as never);
@@ -58,6 +65,7 @@ export function rangeOfRows(range: IndexRange, names: RangeNames, errorOf: Error
   // One literal, because each spread would give the range a shape of its own, which slows its readers.
   return {
     after,
+    until,
     limit,
     reverse,
     from: from === undefined ? "" : encode("from"),
@@ -87,11 +95,12 @@ function encodedPrefix(prefix: IndexRange["prefix"], encode: Encode): string {
   return beginsEveryKey ? "" : encode("prefix");
 }
 
-function rowAfter({ after }: IndexRange, errorOf: ErrorOf) {
-  if (typeof after !== "string") return undefined;
-  const row = rowInCursor(after);
+function rowAt(range: IndexRange, name: CursorName, errorOf: ErrorOf) {
+  const cursor = range[name];
+  if (typeof cursor !== "string") return undefined;
+  const row = rowInCursor(cursor);
   if (isRow(row, true)) return row;
-  throw errorOf("after must be the next of a page of this index");
+  throw errorOf(`${name} must be the next of a page of this index`);
 }
 
 /** The keys in a range, without regard to its limit. */
@@ -107,12 +116,15 @@ export function boundsOf({
   to,
   reverse,
   after,
+  until,
 }: Range): [string, string | undefined] {
   countSize(SIZE_STEPS.keyCharacter * (prefix.length + from.length + (to?.length ?? 0)));
   let start = from < prefix ? prefix : from;
   let end = lower(to, afterPrefix(prefix));
   if (typeof after === "string" && reverse) end = lower(end, after);
   else if (typeof after === "string" && after >= start) start = `${after}\0`;
+  if (typeof until === "string" && !reverse) end = lower(end, `${until}\0`);
+  else if (typeof until === "string" && until > start) start = until;
   return [start, end];
 }
 
@@ -136,20 +148,21 @@ export function limited<Place>(places: Iterable<Place>, limit: number | undefine
 
 /**
  * Makes a page of the first places of a range, which are entries or rows of an index. `last` is the page's last place
- * if more follow.
+ * if more follow, and `middle` the last place of its first half.
  */
 export function pageOf<Place>(
   access: EntryAccess<Place>,
   { places, areRows }: { readonly places: Iterable<Place>; readonly areRows: boolean },
   { limit = COLLECTION_LIMITS.pageEntries }: Range,
   errorOf: ErrorOf,
-): { readonly entries: [IndexKey, Json][]; readonly last: Place | undefined } {
+): { readonly entries: [IndexKey, Json][] } & Readonly<Record<"last" | "middle", Place | undefined>> {
   const { pageEntriesMax, pageBytesMax } = COLLECTION_LIMITS;
   if (limit > pageEntriesMax) throw errorOf(`the limit of a page is at most ${pageEntriesMax}`);
-  const found: [Place, Json][] = [];
+  const found: [entry: Place, value: Json, place: Place][] = [];
   const pageEndingAt = (last: Place | undefined) => ({
     entries: found.map(([entry, value]): [IndexKey, Json] => [access.keyAt(entry), value]),
     last,
+    middle: found[(found.length >> 1) - 1]?.[2],
   });
   let last: Place | undefined;
   let bytes = 0;
@@ -160,16 +173,26 @@ export function pageOf<Place>(
     const { keyBytes, value, valueBytes } = access.sizedAt(entry);
     bytes += keyBytes + (valueBytes ?? measureData(value));
     if (bytes > pageBytesMax && found.length > 0) return pageEndingAt(last);
-    found.push([entry, value]);
+    found.push([entry, value, place]);
     last = place;
   }
   return pageEndingAt(undefined);
 }
 
-function checkPaging({ reverse, after, limit }: Range | IndexRange, errorOf: ErrorOf): void {
+/** The span of a page, with the cursors as the caller has given them. */
+export function spanOf<Cursor>(
+  { after = null, until = null }: Partial<Record<CursorName, Cursor | null | undefined>>,
+  size: number,
+  middle: Cursor | null,
+): PageSpan<Cursor> {
+  return { after, until, size, middle };
+}
+
+function checkPaging({ reverse, after, until, limit }: Range | IndexRange, errorOf: ErrorOf): void {
   if (reverse !== undefined && typeof reverse !== "boolean") throw errorOf("reverse must be a boolean");
   if (typeof (after ?? "") !== "string") throw errorOf("after must be a string");
-  countSize(SIZE_STEPS.keyCharacter * (after?.length ?? 0));
+  if (typeof (until ?? "") !== "string") throw errorOf("until must be a string");
+  countSize(SIZE_STEPS.keyCharacter * ((after?.length ?? 0) + (until?.length ?? 0)));
   if (limit !== undefined && !(Number.isInteger(limit) && limit >= 1))
     throw errorOf("limit must be a whole number from 1 on");
 }

@@ -9,8 +9,8 @@ import type { Changes } from "./changes.ts";
 import type { EntryAccess } from "./entry-access.ts";
 import { causeOf, duplicateKey } from "./errors.ts";
 import { encodeBeginning } from "./index-key.ts";
-import { checkKeyCursor, checkWithin, type ErrorOf } from "./page-cursor.ts";
-import { boundsOf, checkRange, limited, pageOf, type Span } from "./ranges.ts";
+import { checkKeyCursors, type ErrorOf } from "./page-cursor.ts";
+import { boundsOf, checkRange, limited, pageOf, type Span, spanOf } from "./ranges.ts";
 import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
 import { showKey, storedKey } from "./typed-keys.ts";
@@ -69,15 +69,20 @@ export class StoredCollection {
     const range = this.#storedRange(given);
     const errorOf = this.#rangeError;
     checkRange(range, this.#table.rangeNames, errorOf);
-    checkKeyCursor(range, (key) => this.#table.has(key), errorOf);
-    if (range.after) checkWithin(range, range.after, errorOf);
-    const { entries, last } = pageOf(
+    checkKeyCursors(range, (key) => this.#table.has(key), errorOf);
+    const { entries, last, middle } = pageOf(
       access,
       { places: access.entriesIn(range), areRows: false },
       range,
       errorOf,
     );
-    return last === undefined ? { entries, more: false } : { entries, more: true, next: access.keyAt(last) };
+    const page =
+      last === undefined ? { entries, more: false } : { entries, more: true, next: access.keyAt(last) };
+    if (range.until === undefined) return page;
+    return {
+      ...page,
+      span: spanOf(given, entries.length, middle === undefined ? null : access.keyAt(middle)),
+    };
   }
 
   count(range?: Range<IndexKey>): number {
@@ -123,6 +128,8 @@ export class StoredCollection {
       if (range[bound] !== undefined) stored[bound] = storedKey(name, type, range[bound], type !== "number");
     if (range.after !== undefined && range.after !== null)
       stored["after"] = storedKey(name, type, range.after);
+    if (range.until !== undefined && range.until !== null && "until" in this.#table.rangeNames.range)
+      stored["until"] = storedKey(name, type, range.until);
     if (range.startsWith !== undefined && type !== "number" && "startsWith" in this.#table.rangeNames.range)
       Object.assign(stored, { prefix: this.#beginningOf(range, type), startsWith: undefined });
     return stored;

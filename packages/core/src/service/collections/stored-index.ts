@@ -12,8 +12,8 @@ import { DistinctEntries, hasOneKey } from "./distinct-entries.ts";
 import type { EntryAccess } from "./entry-access.ts";
 import { indexBuilding, indexIncomplete } from "./errors.ts";
 import { COLLECTION_LIMITS } from "./limits.ts";
-import { checkIndexCursor, checkWithin, cursorOf, type ErrorOf } from "./page-cursor.ts";
-import { boundsOf, limited, pageOf, rangeOfRows, type Span } from "./ranges.ts";
+import { CURSOR_NAMES, checkIndexCursor, checkWithin, cursorOf, type ErrorOf } from "./page-cursor.ts";
+import { boundsOf, limited, pageOf, rangeOfRows, type Span, spanOf } from "./ranges.ts";
 import type { Table } from "./table.ts";
 
 /** An index as a service's functions get it. */
@@ -51,10 +51,13 @@ export class StoredIndex {
     const ahead = rows.limit ?? COLLECTION_LIMITS.pageEntries;
     const distinct = this.#distinctIn(id, rows);
     const places = distinct?.rows(ahead, true) ?? access.rowsIn(id, rows, ahead);
-    const { entries, last } = pageOf(access, { places, areRows: true }, rows, this.#rangeError);
+    const { entries, last, middle } = pageOf(access, { places, areRows: true }, rows, this.#rangeError);
     const end = last === undefined ? distinct?.stoppedAt : access.textAt(last);
-    if (end === undefined) return { entries, more: false };
-    return { entries, more: true, next: cursorOf(this.#identity(), rows, end) };
+    const cursorAt = (row: string): string => cursorOf(this.#identity(), rows, row);
+    const page = end === undefined ? { entries, more: false } : { entries, more: true, next: cursorAt(end) };
+    if (range.until === undefined) return page;
+    const half = middle === undefined ? null : cursorAt(access.textAt(middle));
+    return { ...page, span: spanOf(range, entries.length, half) };
   }
 
   count(range?: IndexRange): number {
@@ -99,8 +102,12 @@ export class StoredIndex {
 
   #rangeOfRows(range: IndexRange, errorOf = this.#rangeError): Range {
     const rows = rangeOfRows(range, this.#table.rangeNames, errorOf);
-    if (typeof range.after === "string") checkIndexCursor(this.#identity(), rows, range.after, errorOf);
-    if (typeof rows.after === "string") checkWithin(rows, rows.after, errorOf);
+    for (const name of CURSOR_NAMES) {
+      const cursor = range[name];
+      if (typeof cursor !== "string") continue;
+      checkIndexCursor(this.#identity(), rows, [name, cursor], errorOf);
+      checkWithin(rows, name, errorOf);
+    }
     return rows;
   }
 

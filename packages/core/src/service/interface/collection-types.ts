@@ -14,6 +14,10 @@ export interface Range<Key = string> {
    * Only keys that follow this key in the direction of the iteration: the `next` of the previous page.
    */
   readonly after?: Readonly<Key> | null | undefined;
+  /**
+   * Only keys up to this one, including it, in the direction of the iteration: the `next` of a page. Null sets no end.
+   */
+  readonly until?: Readonly<Key> | null | undefined;
   /** The most entries. A page has 100 unless given, and at most 1,000. */
   readonly limit?: number | undefined;
 }
@@ -44,7 +48,7 @@ export interface Collection<Value, Key = string> {
 }
 
 /** A range without the members for paging. */
-type Bounds<Of> = Omit<Of, "reverse" | "after" | "limit">;
+type Bounds<Of> = Omit<Of, "reverse" | "after" | "until" | "limit">;
 
 /**
  * Some entries of a range. A page ends before its limit when its entries have 128 KiB, so that the page fits
@@ -56,6 +60,19 @@ export interface CollectionPage<Value, Key = string, Next = Key> {
   readonly more: boolean;
   /** If there are further entries, the `after` of the next page. */
   readonly next?: Next;
+  /** Present if the range has `until`, even as null. A query for a live list must return it unchanged. */
+  readonly span?: PageSpan<Next>;
+}
+
+/** What a live list needs to check, divide and merge its pages, whatever the query has made of their entries. */
+export interface PageSpan<Cursor> {
+  /** The cursors of the page's range. */
+  readonly after: Cursor | null;
+  readonly until: Cursor | null;
+  /** The number of entries that the collection has given. */
+  readonly size: number;
+  /** The cursor after half of them, if there are at least two. */
+  readonly middle: Cursor | null;
 }
 
 type KeyPart = string | number | boolean;
@@ -112,6 +129,8 @@ export interface IndexRange<Key = IndexKey> extends Pick<Range, "reverse" | "lim
   readonly to?: KeyStart<Key> | undefined;
   /** The `next` of the previous page of this index, range and direction. */
   readonly after?: string | null | undefined;
+  /** Such a `next`, at which the range ends. Null sets no end. */
+  readonly until?: string | null | undefined;
 }
 
 /**
