@@ -64,7 +64,6 @@ const WITHOUT_REPLICA = {
 const LIBRARIES = {
   "gateway/dist/merged-zod": ["zod"],
   "crypto/dist/merged-noble": ["@noble/curves"],
-  "system/dist/merged-jsonc": ["jsonc-parser"],
   "gateway/dist/merged-prometheus": ["@prometheus-io/client"],
   "node/dist/merged-pino": ["pino"],
   "gateway/dist/merged-x509": ["reflect-metadata", "@peculiar/x509"],

@@ -105,7 +105,7 @@ test("neither a plain proof, nor another cluster, nor other data passes", async 
 
 test("destiny verify says in words what a receipt proves, from a file as Windows saves it", async () => {
   const text = `\ufeff${JSON.stringify(receipt, undefined, 2).replaceAll("\n", "\r\n")}`;
-  const ran = await destiny("verify", saved("r.json", Buffer.from(text, "utf16le")), "--dir", directory);
+  const ran = await destiny("verify", saved("r.json", Buffer.from(text)), "--dir", directory);
   expect(ran).toMatchObject({ code: 0, stderr: "" });
   expect(ran.stdout).toContain(`the key ${db.id}`);
   expect(ran.stdout).toContain(

@@ -27,7 +27,7 @@ describe("a service of one's own", () => {
 
   test("commands and queries are called without the source, and errors have their text and status", async () => {
     const file = join(cluster.local.directory, "note.json");
-    writeFileSync(file, '\ufeff{"text":"a\\u001b[2J","stars":1}\r\n', "utf16le");
+    writeFileSync(file, '\ufeff{"text":"a\\u001b[2J","stars":1}\r\n');
     expect(JSON.parse((await run("call", "add", `@${file}`)).stdout)).toMatchObject({ count: 1 });
     const receipt = join(cluster.local.directory, "receipt.json");
     const proven = () => verifyReceipt(JSON.parse(readFileSync(receipt, "utf8")), cluster.local.directory);

@@ -8,15 +8,15 @@ import { run } from "../support/shell.ts";
 const ID = "ab".repeat(32);
 
 test.runIf(process.platform === "linux").each([
-  [`\ufeff# Müller\r\n${ID}`, "utf16le", /^\r\n[\da-f]{64}\r\n$/],
-  [`${ID}\nacme `, "utf8", /^[\da-f]{64}\n$/],
-  ["# removed: ", "utf8", /^[\da-f]{64}\n$/],
-  [`${ID},`, "utf8", /^[\da-f]{64}\n$/],
-] as const)("key new >> LIST continues the list %j in %s", async (text, encoding, added) => {
+  [`\ufeff# Müller\r\n${ID}`, /^\r\n[\da-f]{64}\r\n$/],
+  [`${ID}\nacme `, /^[\da-f]{64}\n$/],
+  ["# removed: ", /^[\da-f]{64}\n$/],
+  [`${ID},`, /^[\da-f]{64}\n$/],
+] as const)("key new >> LIST continues the list %j", async (text, added) => {
   const folder = mkdtempSync(join(tmpdir(), "destiny-list-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
-  writeFileSync(join(folder, "list"), text, encoding);
+  writeFileSync(join(folder, "list"), text);
   const destiny = [process.execPath, join(CURRENT, "bin/destiny.mjs")];
   await run(folder, "sh", "-c", '"$@" key new a.key >> list', "sh", ...destiny);
-  expect(readFileSync(join(folder, "list"), encoding).slice(text.length)).toMatch(added);
+  expect(readFileSync(join(folder, "list"), "utf8").slice(text.length)).toMatch(added);
 });

@@ -56,12 +56,11 @@ test("a server with a private certificate", { timeout: 60_000 }, async () => {
   await expect(wayOf(`${postgres.url}?sslrootcert=system`)).rejects.toThrow("sslrootcert=FILE");
 });
 
-test("a list of hosts, an unescaped password and channel binding", async () => {
+test("an escaped password and channel binding", async () => {
   await postgres.sql("set password_encryption = 'scram-sha-256'; create user ann password 'a#+?ü'");
-  const hosts = `${encodeURIComponent(postgres.folder)}:1,${new URL(postgres.url).host}`;
   await expectWays(
     { "": "TLS", "&sslmode=disable": "refused" },
-    `postgresql://ann:a#+?%C3%BC@${hosts}?dbname=postgres&channel_binding=require`,
+    `postgresql://ann:a%23+%3F%C3%BC@${new URL(postgres.url).host}?dbname=postgres&channel_binding=require`,
   );
 });
 

@@ -64,7 +64,7 @@ test.each([
     "@destiny/core/service/interface/service",
   ],
   ["signer/src/service.ts", 'import "@destiny/system/files/read-json";', "@destiny/system/files/read-json"],
-  ["system/src/files/writing.ts", 'import "jsonc-parser";', "jsonc-parser"],
+  ["system/src/files/writing.ts", 'import "csv-parse";', "csv-parse"],
   ["signer/src/main.ts", 'import "../../../node_modules/zod/index.js";', "node_modules/zod/index.js"],
   ["signer/src/main.ts", "await import(process.argv[3]);", "must not load code"],
 ])("the build fails if %s has %s", async (path, line, named) => {

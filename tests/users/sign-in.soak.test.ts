@@ -345,7 +345,7 @@ test("the log names refusals, and the organisation finds the person behind an id
     `The user ${user} of "birch" is the subject "Di", named Di Example.`,
   );
   const list = join(folder, "staff.csv");
-  writeFileSync(list, '\ufeff"Id"\r\n"Eve"\r\n', "utf16le");
+  writeFileSync(list, '\ufeff"Id"\r\n"Eve"\r\n');
   expect(await succeeds("users", "identify", birch.issuer.userOf("Eve"), "--from", list, ...flags)).toContain(
     '"Eve"',
   );

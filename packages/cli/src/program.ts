@@ -3,7 +3,6 @@ import { errorText } from "@destiny/core/kernel/thrown";
 import { HAS_FROZEN_INTRINSICS } from "@destiny/runtime/determinism/portable/language-options";
 import { Command, CommanderError } from "commander";
 import { actAsFolderOwner } from "./options/folder-owner.ts";
-import { checkArgumentEncoding } from "./output/argument-encoding.ts";
 import { asTyped, COMMAND_GROUPS, type CommandName } from "./output/command-name.ts";
 import { EXIT, UsageError } from "./output/failure.ts";
 import { FIRST_HELP } from "./output/first-help.ts";
@@ -95,11 +94,20 @@ export function run(args: readonly string[], streams: Streams = process): Promis
   return withStreams(streams, () => parseAndRun(args));
 }
 
+/** Node replaces bytes that are not UTF-8 by U+FFFD, so different keys would become one. */
+function refuseReplacedLetters(args: readonly string[]): void {
+  const index = args.findIndex((each) => each.includes("\ufffd"));
+  if (index === -1) return;
+  throw new UsageError(
+    `argument ${index + 1} is not UTF-8, or has U+FFFD: set the terminal to UTF-8, or save the script as UTF-8`,
+  );
+}
+
 async function parseAndRun(args: readonly string[]): Promise<number> {
   const lostOutput = watchOutput();
   const errors = new Set<unknown>();
   try {
-    checkArgumentEncoding(args);
+    refuseReplacedLetters(args);
     const words = withoutUnknownHelp(args);
     const program = await programFor(words);
     await program.parseAsync(words, { from: "user" });

@@ -42,10 +42,7 @@ test("a cluster is found by path, folder, URL, content and environment", async (
   const sources = [file, folder, pathToFileURL(file), pathToFileURL(file).href, json, description];
   for (const source of sources) expect(await describeCluster(source)).toEqual(description);
   // As some editors and shells save it.
-  writeFileSync(
-    file,
-    Buffer.from(`\uFEFF${JSON.stringify(json, null, 2).replaceAll("\n", "\r\n")}`, "utf16le"),
-  );
+  writeFileSync(file, Buffer.from(`\uFEFF${JSON.stringify(json, null, 2).replaceAll("\n", "\r\n")}`));
   vi.stubEnv("DESTINY_CONNECT", file);
   expect(await describeCluster()).toEqual(description);
 });

@@ -88,7 +88,7 @@ afterEach(async () => {
 test("commands and queries are called by name, with the gateway's key as the caller", async () => {
   await open();
   expect(await add(2)).toEqual({ status: 200, body: CALLER });
-  await bed.ask("POST /call/add", Buffer.from('\ufeff{"amount":3}\r\n', "utf16le"));
+  await bed.ask("POST /call/add", Buffer.from('\ufeff{"amount":3}\r\n'));
   expect(await bed.ask("POST /call/sum")).toEqual({ status: 200, body: 5 });
   expect(await bed.ask("POST /call/plant%2Ftree", '{"children":[]}')).toEqual({ status: 200, body: null });
 });

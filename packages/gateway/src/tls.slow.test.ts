@@ -148,8 +148,8 @@ describe.each(["etcd", "HTTP"])("the port for %s", (kind) => {
 
   test.each([
     ["sent no certificate", {}],
-    ["is not from --trusted-ca-file", other],
-    ["is not valid at this time", expired],
+    ["UNABLE_TO_VERIFY_LEAF_SIGNATURE", other],
+    ["CERT_HAS_EXPIRED", expired],
   ])("refuses a client, and logs its address and: %s", async (reason, options) => {
     await open(kind, read());
     expect(await post(secure(options))).toBe("");
@@ -229,26 +229,26 @@ test("an intermediate authority admits its own clients, and not those of its roo
 const having = (...extensions: Extension[]): CertificateOptions => ({ extensions });
 const ISSUES = new BasicConstraintsExtension(true, undefined, true);
 const FOR_SERVERS = new ExtendedKeyUsageExtension([ExtendedKeyUsage.serverAuth]);
-/** OpenSSL refuses a client with this key usage, and etcd does not. */
 const ENCIPHERS = having(new KeyUsagesExtension(KeyUsageFlags.keyEncipherment));
+const REFUSED = "OpenSSL does not accept";
 /** Permits only the host name `a`. */
 const NAME_CONSTRAINT = new Extension("2.5.29.30", false, Buffer.from("3007a0053003820161", "hex"));
 
 test.each<[string, string, CertificateOptions[]]>([
-  ["no key usage for signatures", "got 1", [{}, ENCIPHERS]],
-  ["the same below an intermediate", "got 1", [{}, {}, ENCIPHERS]],
+  ["an intermediate", "got 1", [{}, {}, {}]],
   ["a listed certificate", "got 1", [having()]],
-  ["a listed certificate for servers", "not for client authentication", [having(FOR_SERVERS)]],
-  ["a certificate for servers", "not for client authentication", [{}, having(FOR_SERVERS)]],
-  ["an authority for servers", "an issuer .* not for client", [having(ISSUES, FOR_SERVERS), {}]],
-  ["an expired authority", "an issuer .* not valid at this time", [{ until: "2021" }, {}]],
-  ["a future intermediate", "an issuer .* not valid at this time", [{}, { from: "2119" }, {}]],
-  ["another client as issuer", "may not issue", [{}, having(new BasicConstraintsExtension(false)), {}]],
-  ["an issuer without extensions", "may not issue", [{}, having(), {}]],
-  ["too long a chain", "fewer intermediates", [having(new BasicConstraintsExtension(true, 0)), {}, {}]],
-  ["a forbidden name", "has constraints", [having(ISSUES, NAME_CONSTRAINT), {}]],
-  ["an unknown extension", "critical extension", [{}, having(new Extension("1.2.3", true, Buffer.of(5, 0)))]],
-  ["SHA-1", "weak key or signature", [{}, { ...ENCIPHERS, hash: "SHA-1" }]],
+  ["no key usage for signatures", "INVALID_PURPOSE", [{}, ENCIPHERS]],
+  ["a listed certificate for servers", "INVALID_PURPOSE", [having(FOR_SERVERS)]],
+  ["a certificate for servers", "INVALID_PURPOSE", [{}, having(FOR_SERVERS)]],
+  ["an authority for servers", "INVALID_PURPOSE", [having(ISSUES, FOR_SERVERS), {}]],
+  ["an expired authority", "CERT_HAS_EXPIRED", [{ until: "2021" }, {}]],
+  ["a future intermediate", "CERT_NOT_YET_VALID", [{}, { from: "2119" }, {}]],
+  ["another client as issuer", REFUSED, [{}, having(new BasicConstraintsExtension(false)), {}]],
+  ["an issuer without extensions", REFUSED, [{}, having(), {}]],
+  ["too long a chain", "PATH_LENGTH_EXCEEDED", [having(new BasicConstraintsExtension(true, 0)), {}, {}]],
+  ["a forbidden name", REFUSED, [having(ISSUES, NAME_CONSTRAINT), {}]],
+  ["an unknown extension", REFUSED, [{}, having(new Extension("1.2.3", true, Buffer.of(5, 0)))]],
+  ["SHA-1", REFUSED, [{}, { hash: "SHA-1" }]],
 ])("a client with %s: %s", async (_, expected, [first, ...others]) => {
   let last = await issueCertificate("listed", undefined, first);
   await open("etcd", read({ trustedCaFile: last.cert }));
@@ -256,29 +256,28 @@ test.each<[string, string, CertificateOptions[]]>([
     const next = await issueCertificate(`below${depth}`, last, options);
     last = { ...next, cert: next.cert + last.cert };
   }
-  expect((await post(secure({ ...last, ciphers: "DEFAULT@SECLEVEL=0" }))) || log).toMatch(
-    new RegExp(expected),
-  );
+  const answer = await post(secure({ ...last, ciphers: "DEFAULT@SECLEVEL=0" }));
+  if (answer === "") await logged("a connection is refused");
+  expect(answer || log).toMatch(new RegExp(expected));
 });
 
 test.each(["TLSv1.2", "TLSv1.3"] as const)(
-  "with %s, the signature decides among authorities with one name",
+  "with %s, an authority's name admits nobody",
   async (maxVersion) => {
-    const second = await issueCertificate("root");
-    const forged = await issueCertificate("root");
-    await open("etcd", read({ trustedCaFile: root.cert + second.cert }));
-    for (const name of ["client", "root"]) {
-      for (const issuer of [root, second, forged]) {
-        const answer = await post(
-          secure({ ...(await issueCertificate(name, issuer, having())), maxVersion }),
-        );
-        expect(answer.slice(-5)).toBe(issuer === forged ? "" : "got 1");
-      }
-    }
-    const { cert, key } = await issueCertificate("client", await issueCertificate("middle"));
-    expect(await post(secure({ cert: cert + middle.cert, key, maxVersion }))).toBe("");
+    await open("etcd", read());
+    const forged = await issueCertificate("client", await issueCertificate("root"));
+    expect(await post(secure({ ...forged, maxVersion }))).toBe("");
+    expect(await post(secure({ ...client, maxVersion }))).toContain("got 1");
   },
 );
+
+test("a handshake that began before its authority was removed is refused", async () => {
+  const tls = read();
+  await open("etcd", tls);
+  const { options } = tls;
+  await reload({ trustedCaFile: otherRoot.cert }, "the list of authorities is reloaded");
+  expect(tls.admit({ remoteAddress: host } as TLSSocket, options)).toBe(false);
+});
 
 test("a stranger is refused where two authorities name each other as issuers", async () => {
   await open("etcd", read({ trustedCaFile: middle.cert + (await issueCertificate("root", middle)).cert }));
@@ -338,14 +337,10 @@ test("removing an authority closes only its clients' connections, and an empty f
 
 test.each<[string, (pem: string) => string | Buffer]>([
   ["a byte-order mark and CRLF", (pem) => `\ufeff${pem.replaceAll("\n", "\r\n")}`],
-  ["UTF-16", (pem) => Buffer.from(`\ufeff${pem}`, "utf16le")],
   [
     "indentation and other text",
     (pem) => Buffer.from(`Name: M\xfcller\n${pem.replaceAll(/^/gm, " \t")}`, "latin1"),
   ],
-  ["no line ends", (pem) => pem.replaceAll("\n", "")],
-  ["JSON's escapes", (pem) => JSON.stringify(pem)],
-  ["base64 around it", (pem) => btoa(pem)],
   ["a certificate in comments", (pem) => `${other.cert.replaceAll(/^/gm, "# ")}\n${pem}`],
 ])("one file with chain, key and certificate is read with %s", (_, save) => {
   const file = save(
@@ -359,13 +354,14 @@ const encrypted = (type: "sec1" | "pkcs8"): string | Buffer =>
 
 test.each<[string, Contents]>([
   ["is not the key of --cert-file", { keyFile: other.key }],
-  ["has no CERTIFICATE, only PRIVATE KEY", { certFile: own.key }],
+  ["has no certificate", { certFile: own.key }],
   ["has a passphrase", { keyFile: encrypted("pkcs8") }],
   ["remove it with openssl pkey", { keyFile: encrypted("sec1") }],
   ["openssl converts DER", { certFile: new X509Certificate(own.cert).raw }],
-  ["without its END line", { trustedCaFile: root.cert + otherRoot.cert.slice(0, 200) }],
+  ["in UTF-8", { certFile: Buffer.from(own.cert, "utf16le") }],
+  ["certificate 2 in", { trustedCaFile: root.cert + otherRoot.cert.slice(0, 200) }],
   ["certificate 2 in --trusted-ca-file", { trustedCaFile: root.cert + otherRoot.cert.replace(/\n.*/, "") }],
-  ["is damaged, or is no key", { keyFile: own.key.replace(/\n.*/, "") }],
+  ["has no valid private key", { keyFile: own.key.replace(/\n.*/, "") }],
 ])("a wrong file is refused with: %s", (message, contents) => {
   expect(() => read(contents)).toThrow(message);
 });

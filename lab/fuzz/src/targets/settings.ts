@@ -58,7 +58,7 @@ const PRIVATE_KEY = Buffer.concat([fromHex("302e020100300506032b657004220420"), 
 
 /** The parsers of this target. */
 export const PARSERS: Parsers = {
-  size: textual(readWholeSize, [], ["1.5 GiB", "1_000_000", "2e3 kilobytes"]),
+  size: textual(readWholeSize, [], ["1.5 GiB", "1000000", "2e3 kB"]),
   time: textual(timeArgument, [InvalidArgumentError], ["2027-03-01", "2027-03-01T14:30:00.5+01:00"]),
   address: textual(readAddress, [ConfigurationError], ["signer.invalid:7000", "[2001:db8::1]:7000"]),
   "address to listen on": textual(parseListenAddress, [InvalidArgumentError], ["*:80", "[::1]:0"]),
@@ -66,10 +66,10 @@ export const PARSERS: Parsers = {
   "PostgreSQL URL": textual(
     readPostgresUrl,
     [ConfigurationError],
-    ["postgres://ada:p%40ss@a.invalid:5432,[::1]:5433/db?sslmode=require&options=-c+a%3Db"],
+    ["postgres://ada:p%40ss@a.invalid:5432/db?sslmode=require&options=-c+a%3Db"],
   ),
   "text file": {
-    samples: [Buffer.from("é\r\n"), Buffer.from("\ufeffé\r\n", "utf16le")],
+    samples: [Buffer.from("é\r\n"), Buffer.from("\ufeffé\r\n")],
     errors: [ConfigurationError],
     parse: (input) => decodeText(input, "the file"),
   },

@@ -11,7 +11,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 test("clients are named by ids as people type them, by lists, and by key files that anybody can read", () => {
   const list = join(folder, "ids.txt");
-  writeFileSync(list, `\ufeff# clients\r\n${alice} alice\r\n`, "utf16le");
+  writeFileSync(list, `\ufeff# clients\r\n${alice} alice\r\n`);
   chmodSync(join(folder, "bob.key"), 0o644);
   expect(readClientIds([` 0x${alice.toUpperCase()}, ${bob},`, alice])).toEqual([alice, bob]);
   expect(readClientIds([list, join(folder, "bob.key"), bob])).toEqual([alice, bob]);

@@ -4,14 +4,10 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { writeSettings } from "./unit-settings.ts";
 
-test.each([
-  ["UTF-8 with a mark", "\ufeff", "utf8", "utf8"],
-  ["UTF-16", "\ufeff", "utf16le", "utf8"],
-  ["Windows-1252", "", "latin1", "latin1"],
-] as const)("a unit's variables that were saved in %s are set, and other lines stay", (_, mark, from, to) => {
+test("a unit's variables that were saved with a mark and CRLF are set, and other lines stay", () => {
   const root = mkdtempSync(join(tmpdir(), "destiny-settings-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  writeFileSync(join(root, "a.env"), `${mark}A=1\r\n# Müller\r\nB=2`, from);
+  writeFileSync(join(root, "a.env"), "\ufeffA=1\r\n# Müller\r\nB=2");
   writeSettings(root, "a.env", { A: "3" }, { B: "4" });
-  expect(readFileSync(join(root, "a.env"), to)).toBe('# Müller\r\nB=2\r\nA="3"\r\n');
+  expect(readFileSync(join(root, "a.env"), "utf8")).toBe('# Müller\r\nB=2\r\nA="3"\r\n');
 });

@@ -12,7 +12,7 @@ export type Settings = Readonly<Record<string, string | undefined>>;
 export function writeSettings(root: string, place: string, given: Settings, defaults: Settings): void {
   const path = join(root, place);
   mkdirSync(dirname(path), { recursive: true });
-  editText(path, (saved) => withSettings(saved, given, defaults), { isForSystem: true, mode: 0o600 });
+  editText(path, (saved) => withSettings(saved, given, defaults), 0o600);
 }
 
 function withSettings(saved: string, given: Settings, defaults: Settings): string {

@@ -30,8 +30,7 @@ export function decimal(min: number, max: number): (text: string) => number {
  */
 export function orSize(parse: (text: string) => number, unitBytes = 1): (text: string) => number {
   return (text) => {
-    const { bytes, hasUnit, doubt } = readSize(text);
-    if (doubt !== undefined) throw new InvalidArgumentError(doubt);
+    const { bytes, hasUnit } = readSize(text);
     return parse(Number.isNaN(bytes) ? text : `${hasUnit ? bytes / unitBytes : bytes}`);
   };
 }

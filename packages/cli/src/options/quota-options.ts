@@ -8,11 +8,9 @@ const PLAIN_BYTES_MIN = 1_000_000;
 
 /** Parses a limit such as `2GiB`, `500M` or `8589934592`. */
 export function size(text: string): number {
-  const { bytes, hasUnit, doubt } = readSize(text);
+  const { bytes, hasUnit } = readSize(text);
   if (bytes >= (hasUnit ? 1 : PLAIN_BYTES_MIN) && bytes <= COUNTER_MAX) return bytes;
-  throw new InvalidArgumentError(
-    doubt ?? "Give a size with its unit, such as 500MB or 2GiB, from 1B to 255TiB.",
-  );
+  throw new InvalidArgumentError("Give a size with its unit, such as 500MB or 2GiB, from 1B to 255TiB.");
 }
 
 /** `--quota`: the limit of a new cluster's state. */

@@ -13,7 +13,7 @@ function withLayout(command: Command): Command {
     .option("--ignore <heading>", "a column to leave out; may be repeated", repeated)
     .option("--ignore-others", "leave out all columns of CSV whose headings name no member")
     .option("--header <headings>", "the headings of a file that has none, with commas")
-    .option("--encoding <name>", "such as windows-1252 (default: UTF-8 or UTF-16)")
+    .option("--encoding <name>", "such as windows-1252 or utf-16 (default: UTF-8)")
     .option(
       "--separator <character>",
       "between cells (default: the header's comma, semicolon, tab or |)",

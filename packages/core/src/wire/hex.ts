@@ -1,3 +1,5 @@
+// The methods of `Uint8Array` would not do: the guard hides them while a command of level 9 runs, the browsers of
+// ES2022 lack them, and most callers have a digest, which is a string.
 import { DIGEST_BYTES, type Digest } from "../kernel/ids.ts";
 
 const DIGITS = "0123456789abcdef";

@@ -9,11 +9,12 @@ declare const TextEncoder: new () => {
 };
 declare const TextDecoder: new (
   encoding: "utf-8",
-  options: { fatal: true; ignoreBOM: true },
+  options: { fatal: boolean; ignoreBOM: true },
 ) => { decode(bytes: Uint8Array): string };
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+const REPLACING_DECODER = new TextDecoder("utf-8", { fatal: false, ignoreBOM: true });
 /** Up to these lengths, a loop over ASCII is faster than a call of the platform. */
 const SHORT = { encoded: 32, decoded: 12 };
 /** Copying from this buffer costs less than the buffer that `encode` makes for each text. */
@@ -94,24 +95,20 @@ function encodeLong(text: string): Uint8Array {
 
 /** Throws {@link DecodeError} unless the bytes are valid UTF-8. */
 export function checkUtf8(bytes: Uint8Array): void {
-  for (let i = 0; i < bytes.length; i += 1) if ((bytes[i] as number) > 0x7f) return void decodeLong(bytes);
+  if (!isAscii(bytes)) decodeLong(bytes);
 }
 
 /** Whether the bytes are valid UTF-8. */
 export function isUtf8(bytes: Uint8Array): boolean {
-  return flawOf(bytes) === null;
+  if (isAscii(bytes)) return true;
+  // An exception for each binary key would cost more than this round trip.
+  const again = ENCODER.encode(REPLACING_DECODER.decode(bytes));
+  return again.length === bytes.length && again.every((byte, at) => byte === bytes[at]);
 }
 
-/** Why the bytes are not UTF-8; null if they are. The platform's messages differ between its versions. */
-function flawOf(bytes: Uint8Array): string | null {
-  for (let at = 0; at < bytes.length;) {
-    const first = bytes[at] as number;
-    const length = first < 0x80 ? 1 : lengthOf(first);
-    const point = length > 1 ? readCodePoint(bytes, at, length) : first;
-    if (typeof point === "string") return point;
-    at += length;
-  }
-  return null;
+function isAscii(bytes: Uint8Array): boolean {
+  for (let i = 0; i < bytes.length; i += 1) if ((bytes[i] as number) > 0x7f) return false;
+  return true;
 }
 
 /** Decodes UTF-8. Throws {@link DecodeError} on invalid input, including overlong encodings. */
@@ -130,30 +127,7 @@ function decodeLong(bytes: Uint8Array): string {
   try {
     return DECODER.decode(bytes);
   } catch (error) {
-    const flaw = flawOf(bytes);
-    throw flaw === null ? error : new DecodeError(flaw);
+    // The platform's messages differ between its versions.
+    throw isUtf8(bytes) ? error : new DecodeError("text that is not UTF-8");
   }
-}
-
-/** The length of the character that begins with this byte, which is not ASCII. */
-function lengthOf(first: number): number {
-  return first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-}
-
-/** Returns the code point, or the reason why the bytes are none. */
-function readCodePoint(bytes: Uint8Array, at: number, length: number): number | string {
-  let point = (bytes[at] as number) & (0x7f >> length);
-  if (at + length > bytes.length) return "text that ends within a character";
-  for (let i = 1; i < length; i += 1) {
-    const next = bytes[at + i] as number;
-    if ((next & 0xc0) !== 0x80) return "text that is not UTF-8";
-    point = (point << 6) | (next & 0x3f);
-  }
-  const least = length === 2 ? 0x80 : length === 3 ? 0x800 : 0x1_0000;
-  const surrogate = point >= 0xd800 && point <= 0xdfff;
-  const lead = bytes[at] as number;
-  if (point < least || point > 0x10_ffff || surrogate || lead < 0xc2 || lead > 0xf4) {
-    return "text that is not UTF-8";
-  }
-  return point;
 }

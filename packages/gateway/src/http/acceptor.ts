@@ -114,14 +114,12 @@ export class Acceptor {
       if (tls.admit(socket, options)) this.#serve(socket, tcpOf(socket), socket.alpnProtocol === "h2");
       else socket.destroy();
     });
-    // `rejectUnauthorized` sends a client without a certificate the alert that says so. Node would also close
-    // what OpenSSL has not verified, before `admit` decides. No other event has the socket early enough.
-    if (tls.demandsCertificate)
-      server.on("keylog", (_, socket) => Reflect.set(socket, "_rejectUnauthorized", false));
     server.on("tlsClientError", (error: NodeJS.ErrnoException, socket: TLSSocket) => {
-      const code = String(socket.authorizationError ?? error.code);
-      const reason =
-        REASONS_BY_CODE.find(([codes]) => codes.test(code))?.[1] ?? "the TLS handshake has failed";
+      const verdict = socket.authorizationError;
+      const code = String(verdict ?? error.code);
+      const reason = verdict
+        ? "OpenSSL does not accept the client's certificate under --trusted-ca-file"
+        : (REASONS_BY_CODE.find(([codes]) => codes.test(code))?.[1] ?? "the TLS handshake has failed");
       tls.logRefusal(tcpOf(socket).remoteAddress, `${reason} (${code})`);
       socket.destroy();
     });

@@ -16,8 +16,7 @@ function read(content: string | Uint8Array): BearerToken {
 }
 
 test("a token file may be saved in any usual way", () => {
-  const wide = Buffer.from(`\ufeff${TOKEN}\r\n`, "utf16le");
-  for (const content of [TOKEN, `${TOKEN}\n`, `\ufeff ${TOKEN}\r\n\r\n`, `Bearer ${TOKEN}`, wide])
+  for (const content of [TOKEN, `${TOKEN}\n`, `\ufeff ${TOKEN}\r\n\r\n`, `Bearer ${TOKEN}`])
     expect(read(content).matches(TOKEN)).toBe(true);
 });
 
@@ -34,50 +33,21 @@ test.each([
   expect(given.map((each) => token.matches(each))).toEqual([true, true, false, false]);
 });
 
-test.each([
-  "#k7Qp2vX9mL4zR8wT",
-  "k7Qp=2vX9mL4zR8wT",
-  "k7Qp2vX9mL4zR8w=T",
-  "'k7Q!p2vX9mL4zR8w",
-  'k7Q!p2vX9mL4zR8w"',
-])("a file with only the password %s has that whole password as its token", (password) => {
-  for (const content of [`${password}\n`, `Bearer ${password}`]) {
-    const token = read(content);
-    expect([password, password.slice(1), password.slice(5)].map((each) => token.matches(each))).toEqual([
-      true,
-      false,
-      false,
-    ]);
-  }
-});
+test.each(["k7Qp=2vX9mL4zR8wT", "k7Qp2vX9mL4zR8w=T", "'k7Q!p2vX9mL4zR8w", 'k7Q!p2vX9mL4zR8w"'])(
+  "a file with only the password %s has that whole password as its token",
+  (password) => {
+    for (const content of [`${password}\n`, `Bearer ${password}`]) {
+      const token = read(content);
+      expect([password, password.slice(1), password.slice(5)].map((each) => token.matches(each))).toEqual([
+        true,
+        false,
+        false,
+      ]);
+    }
+  },
+);
 
 const HEX = "5f".repeat(32);
-
-test.each([
-  "reporting-service",
-  "ReportingServiceV2:",
-  '"k8s-prod-eu-west-1"',
-  "alice@example.org",
-  "===production===",
-  "2026-01-31T10:00:00Z",
-  "app_kadu7ramoxe2tibanulowefi",
-  ";k7Qp2vX9mL4zR8wT",
-  `TOKEN=${HEX},${HEX}`,
-  `${HEX},alice,1001`,
-])("the line %s beside a token is a token, with a warning that does not show it", (line) => {
-  const token = read(`${TOKEN}\n${line}`);
-  const log = { info: vi.fn(), warn: vi.fn() };
-  token.follow(log)();
-  expect(token.matches(line)).toBe(true);
-  expect(log.warn.mock.calls).toEqual([
-    [expect.stringContaining("line 2, is accepted as a token, but looks")],
-  ]);
-  expect(log.warn.mock.calls.join()).not.toContain(line);
-});
-
-test.each(["[reporting-service]", "--------------------"])("the line %s is refused", (line) => {
-  expect(() => read(`${TOKEN}\n${line}`)).toThrow("line 2, has a heading");
-});
 
 test("a comment revokes the last token, whatever that looks like", () => {
   expect(read("# correct-horse-battery").matches("correct-horse-battery")).toBe(false);
@@ -87,18 +57,18 @@ test("generated and declared tokens are read side by side, and the log names the
   const tokens = [
     HEX,
     "3b241101-e2bb-4255-8caf-4136c566a962",
-    "//Qp2vX9mL4zR8wTk7Qp2w==",
     "k7Q!p2vX9mL4zR8w",
     "Kuvo7Reximat+UPOLasedw==",
   ];
-  const token = read(["// ours", ...tokens, "", "TOKEN=correct-horse-battery"].join("\n"));
-  expect([...tokens, "correct-horse-battery"].filter((each) => !token.matches(each))).toEqual([]);
+  const declared = ["//Qp2vX9mL4zR8wTk7Qp2w==", "#k7Qp2vX9mL4zR8wT"];
+  const token = read(["# ours", ...tokens, "", ...declared.map((each) => `TOKEN=${each}`)].join("\n"));
+  expect([...tokens, ...declared].filter((each) => !token.matches(each))).toEqual([]);
   const log = { info: vi.fn(), warn: vi.fn() };
   token.follow(log)();
-  expect(log.info.mock.calls).toEqual([[{ tokens: 6, lines: [2, 3, 4, 5, 6, 8] }, "the token file is read"]]);
+  expect(log.info.mock.calls).toEqual([[{ tokens: 6, lines: [2, 3, 4, 5, 7, 8] }, "the token file is read"]]);
 });
 
-test.each(["#", "# ", "//", ";", "--"])("%j before a token revokes it, also if it is the last", (mark) => {
+test.each(["#", "# "])("%j before a token revokes it, also if it is the last", (mark) => {
   for (const others of ["", TOKEN]) {
     for (const revoked of [HEX, "q3Zx+7Lw0bN5kT2/yHc9RfVd1sJmP8uGe4AoXiB6WnE="]) {
       const token = read(`${mark}${revoked}\n${others}`);
@@ -130,17 +100,12 @@ test("an invalid file keeps the earlier tokens, and a changed file replaces them
 
 test.each([
   ["", "has no token"],
-  ["# write the token here", "has no token"],
-  ["$DESTINY_GATEWAY_TOKEN", "has a placeholder"],
-  ["s", "has 1 character,"],
-  ["secret", "has 6 characters"],
-  ["s".repeat(1_025), "has 1025 characters"],
+  ["secret", "characters, and has 6"],
+  ["s".repeat(1_025), "characters, and has 1025"],
   [`${TOKEN}\r${TOKEN} ${TOKEN}`, "line 2, must have one token of ASCII"],
-  ["DESTINY_GATEWAY_TOKEN=", "has 0 characters"],
-  [`TOKEN=${TOKEN}\nHOST=gateway.example.org`, "line 2, sets another variable"],
+  ["DESTINY_GATEWAY_TOKEN=", "characters, and has 0"],
   ["TOKEN=$DESTINY_GATEWAY_TOKEN", "has a placeholder"],
-  [`"${TOKEN}`, "stray quotation mark"],
-  [`{"token":"${TOKEN}"}`, "has JSON"],
+  ...["//", ";", "--"].map((mark) => [`${TOKEN}\n${mark}${HEX}`, "line 2, begins with"]),
   [`${TOKEN}\n`.repeat(65), "may have 64"],
 ])("a file that has no token is refused (%#)", (content, message) => {
   expect(() => read(content)).toThrow(message);
@@ -173,10 +138,4 @@ test("every route for data needs the token, and the description says so without 
     security: [{ bearer: [] }],
     paths: { "/receipts/kv/{key}": { put: { responses: { 401: {}, 409: {} } } } },
   });
-});
-
-test("generated tokens of one length are read, also if they happen to resemble words", () => {
-  const tokens = ["kadu7ramoxe2tibanulo", "wefi9sotazu4limeqaro"];
-  const token = read(tokens.join("\n"));
-  expect(tokens.map((each) => token.matches(each))).toEqual([true, true]);
 });

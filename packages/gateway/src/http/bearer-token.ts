@@ -15,7 +15,7 @@ export class BearerToken {
   #digests: ReadonlySet<string>;
   readonly #path: string | undefined;
   /** The lines of the file that were read as tokens. */
-  #lines: readonly Omit<ListedToken, "token">[] = [];
+  #lines: readonly number[] = [];
   #isFileRefused = false;
   readonly #streams = new Set<{ readonly given: string; readonly end: () => void }>();
 
@@ -85,13 +85,12 @@ export class BearerToken {
 
   #take(listed: readonly ListedToken[]): void {
     this.#digests = new Set(listed.map(({ token }) => digestOf(token)));
-    this.#lines = listed.map(({ line, doubt }) => ({ line, doubt }));
+    this.#lines = listed.map(({ line }) => line);
   }
 
   #report(log: TokenLog, message: string): void {
-    log.info({ tokens: this.#digests.size, lines: this.#lines.map(({ line }) => line) }, message);
-    for (const { line, doubt } of this.#lines)
-      if (doubt !== undefined) log.warn(`${this.#path}, line ${line}, is accepted as a token, but ${doubt}`);
+    log.info({ tokens: this.#digests.size, lines: this.#lines }, message);
+    if (this.#digests.size === 0) log.warn(`${this.#path} has only comments, so no token is accepted`);
   }
 
   #replace(listed: readonly ListedToken[], log: TokenLog): void {

@@ -3,7 +3,6 @@ import { createSecureContext, type TLSSocket, type TlsOptions } from "node:tls";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Logger } from "pino";
 import { CertificateDates, isValidNow } from "./certificate-dates.ts";
-import { isForClients, isSignedBy, refusalOfClient } from "./client-chain.ts";
 import { followFiles } from "./follow-files.ts";
 import { readCertificates, readPrivateKey, toPem } from "./pem-files.ts";
 import { type RefusalLog, refusalLog } from "./refusal-log.ts";
@@ -11,11 +10,13 @@ import { type RefusalLog, refusalLog } from "./refusal-log.ts";
 const DATE_CHECK_MILLIS = 1_000;
 /**
  * OpenSSL's suffix that trusts a certificate for client authentication. With it, an intermediate authority
- * needs no root, as in etcd.
+ * needs no root, as in etcd. `tls.createServer` does not pass `allowPartialTrustChain` on.
  */
 const TRUSTED_FOR_CLIENTS = Buffer.from("300c300a06082b06010505070302", "hex");
 /** The opposite suffix. OpenSSL ignores the extended key usage of a trusted certificate, and etcd does not. */
 const REJECTED_FOR_CLIENTS = Buffer.from("300ca00a06082b06010505070302", "hex");
+/** The extended key usages `clientAuth` and `anyExtendedKeyUsage`. */
+const CLIENT_USAGES = ["1.3.6.1.5.5.7.3.2", "2.5.29.37.0"];
 
 /** The files that `--cert-file`, `--key-file` and `--trusted-ca-file` name. */
 export interface TlsFiles {
@@ -115,10 +116,8 @@ export class GatewayTls {
    */
   admit(socket: TLSSocket, options: TlsOptions): boolean {
     if (!this.demandsCertificate) return true;
-    const isVerified = socket.authorized && options === this.#options;
-    const refusal = isVerified ? undefined : refusalOfClient(socket, this.#authorities);
-    if (refusal !== undefined) {
-      this.logRefusal(socket.remoteAddress, refusal);
+    if (options !== this.#options && String(options.ca) !== String(this.options.ca)) {
+      this.logRefusal(socket.remoteAddress, "--trusted-ca-file has changed during its handshake");
       return false;
     }
     this.#clients.add(socket);
@@ -180,7 +179,7 @@ export class GatewayTls {
     const raw = socket.destroyed ? undefined : socket.getPeerCertificate().raw;
     if (raw === undefined) return false;
     const client = new X509Certificate(raw);
-    return this.#authorities.some((each) => isSignedBy(client, each));
+    return this.#authorities.some((each) => client.checkIssued(each) && client.verify(each.publicKey));
   }
 
   #noteDates(flag: string, path: string | undefined, certificates: readonly X509Certificate[]): void {
@@ -213,6 +212,11 @@ function readIdentity({ certFile, keyFile }: TlsFiles): Identity {
     );
   }
   return { own, chain, cert, key };
+}
+
+/** Whether a certificate's extended key usage, if it has one, includes clients. */
+function isForClients({ keyUsage }: X509Certificate): boolean {
+  return keyUsage?.some((usage) => CLIENT_USAGES.includes(usage)) ?? true;
 }
 
 function readAuthorities({ trustedCaFile }: TlsFiles): X509Certificate[] {

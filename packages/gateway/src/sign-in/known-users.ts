@@ -1,7 +1,7 @@
 // An organisation's own record of its users, from which `destiny users identify` finds the person behind an id.
 import { existsSync, readFileSync, statSync } from "node:fs";
-import { linesOf } from "@destiny/system/files/read-text";
-import { appendLines, SavedText } from "@destiny/system/files/saved-text";
+import { decodeText, linesOf } from "@destiny/system/files/read-text";
+import { appendLines } from "@destiny/system/files/saved-text";
 
 /** A full file takes no further lines. */
 const FILE_BYTES_MAX = 67_108_864;
@@ -50,7 +50,7 @@ export class KnownUsers {
 
   #read(): Set<string> {
     const path = this.#path;
-    return new Set(existsSync(path) ? linesOf(new SavedText(readFileSync(path), path).text) : []);
+    return new Set(existsSync(path) ? linesOf(decodeText(readFileSync(path), path)) : []);
   }
 
   #append(text: string): void {

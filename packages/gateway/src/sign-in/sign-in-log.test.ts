@@ -36,12 +36,12 @@ test("a user is recorded once, also after a torn line and a restart, and a failu
   expect(warn.mock.calls).toEqual([[expect.stringContaining("ENOENT")]]);
 });
 
-test("a file of users that an editor has saved as UTF-16 stays so, and gets no user twice", () => {
+test("a file of users that an editor has saved with a byte order mark stays so, and gets no user twice", () => {
   const folder = mkdtempSync(join(tmpdir(), "destiny-known-users-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const path = join(folder, "users");
-  writeFileSync(path, '\ufeff{"subject":"ada"}\r\n', "utf16le");
+  writeFileSync(path, '\ufeff{"subject":"ada"}\r\n');
   const known = new KnownUsers(path, vi.fn());
   for (const subject of ["ada", "jürgen"]) known.add({ subject });
-  expect(readFileSync(path, "utf16le")).toBe('\ufeff{"subject":"ada"}\r\n{"subject":"jürgen"}\r\n');
+  expect(readFileSync(path, "utf8")).toBe('\ufeff{"subject":"ada"}\r\n{"subject":"jürgen"}\r\n');
 });

@@ -63,7 +63,7 @@ test("a new machine has private keys, a card that only that machine can change, 
   await expect(machineOf(cluster, directory)).rejects.toThrow("not empty");
 
   const text = readFileSync(cardPath, "utf8");
-  writeFileSync(cardPath, `\uFEFF${text.replaceAll("\n", "\r\n")}`, "utf16le");
+  writeFileSync(cardPath, `\uFEFF${text.replaceAll("\n", "\r\n")}`);
   expect(fingerprintOfCard(readMemberCard(cardPath))).toBe(fingerprintOfCard(card));
   writeFileSync(cardPath, text.replace("7100", "7200"));
   expect(() => readMemberCard(cardPath)).toThrow("was changed after");

@@ -29,10 +29,10 @@ test("a running process follows its file, keeps its keys while the file is damag
   expect(await newestKeyIn(path)).toEqual(second);
 });
 
-test("a file that an editor has saved as UTF-16 takes a further key", async () => {
+test("a file that an editor has saved with a byte order mark takes a further key", async () => {
   const path = join(folder, "wide.key");
   await createSealingFile(path, "Müller & Co");
-  writeFileSync(path, `\ufeff${readFileSync(path, "utf8").trimEnd()}`, "utf16le");
+  writeFileSync(path, `\ufeff${readFileSync(path, "utf8").trimEnd()}`);
   await addKeyToFile(path);
   expect(readSealingFile(path)).toMatchObject({ organisation: "Müller & Co", identities: { length: 2 } });
 });

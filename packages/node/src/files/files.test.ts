@@ -50,7 +50,7 @@ test("an error names the invalid field, and not its content", () => {
   expect(problemOf('{"logLevel":"info","secret":"TOPSECRET"}')).toMatch(/"secret": hex.*mend it/);
   expect(problemOf('{"logLevel":"info","secret":"TOPSECRET"}')).not.toContain("TOPSECRET");
   expect(problemOf('{"secret":"TOPSECRET')).not.toContain("TOPSECRET");
-  expect(problemOf('\uFEFF{\n"logLevel":"info",\n}')).toContain("line 2 has a comma after the last item");
+  expect(problemOf('\uFEFF{\n"logLevel":"info",\n}')).toContain("line 3 column 1");
   expect(problemOf('{"logLevel":"info","secret":"ab","inner":{"historyBytesMax":-1}}')).toContain(
     '"inner.historyBytesMax"',
   );

@@ -38,7 +38,6 @@ test("a key is listed once, and a folder whose keys are gone is empty unless the
 });
 
 test.each([
-  ["UTF-16", Buffer.from("\ufeff# Müller\r\n/mine", "utf16le")],
   ["UTF-8 with a mark", Buffer.from("\ufeff/mine\r\n# Müller\r\n")],
   ["Windows-1252", Buffer.from("# Müller\r\n/mine", "latin1")],
 ])("git reads the user's lines and the key's line in a list that was saved in %s", (_, saved) => {

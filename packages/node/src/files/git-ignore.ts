@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { appendLines, editText, SavedText } from "@destiny/system/files/saved-text";
+import { appendLines } from "@destiny/system/files/saved-text";
 
 const FILE = ".gitignore";
 const HEADING = "# This folder contains secret keys of Destiny.";
@@ -59,15 +59,14 @@ export function ignoreFile(path: string): void {
 /** Follows no link: git does not read a linked list, and a cloned link can lead to any file. */
 function appendLine(list: string, line: string): void {
   const file = openSync(list, constants.O_RDONLY | constants.O_CREAT | constants.O_NOFOLLOW);
-  let saved: SavedText;
+  let text: string;
   try {
-    saved = new SavedText(readFileSync(file), list);
+    text = new TextDecoder().decode(readFileSync(file)).replaceAll("\r\n", "\n");
   } finally {
     closeSync(file);
   }
-  if (saved.encoding.startsWith("utf-16")) editText(list, (text) => text, { isForSystem: true });
-  const lines = saved.text.split(/\r?\n/);
+  const lines = text.split("\n");
   const isListed = lines.lastIndexOf(line) > lines.findLastIndex((each) => each.startsWith("!"));
-  if (isListed || saved.text === FOLDER_LIST) return;
+  if (isListed || text === FOLDER_LIST) return;
   appendLines(list, `${KEY_COMMENT}\n${line}\n`, { flags: constants.O_NOFOLLOW });
 }

@@ -12,7 +12,7 @@ afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 function read(rules: unknown, note?: (line: string) => void): ReturnType<typeof readAccessFile> {
   const path = join(folder, "access.json");
-  writeFileSync(path, Buffer.from(`\ufeff${JSON.stringify({ rules })}\r\n`, "utf16le"));
+  writeFileSync(path, Buffer.from(`\ufeff${JSON.stringify({ rules })}\r\n`));
   return readAccessFile(path, note);
 }
 

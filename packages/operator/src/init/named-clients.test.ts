@@ -21,7 +21,7 @@ test.each<[string, string | Buffer]>([
   ["lines with comments", `\ufeff# ours\r\n${NAME}: ${A.toUpperCase()} # old\r\n0x${B} "${NAME}"\r\n`],
   ["one line", `${NAME} = ${A}, ${B}`],
   ["other Unicode forms and spaces", `${NAME.normalize("NFD")} ${A}\nMüller\u00a0 AG\t${B}`],
-  ["a spreadsheet", Buffer.from(`\ufeffName;Key\r\n"${NAME}";"${A}"\r\n${NAME};${B};\r\n;\r\n`, "utf16le")],
+  ["a spreadsheet", Buffer.from(`\ufeffName;Key\r\n"${NAME}";"${A}"\r\n${NAME};${B};\r\n;\r\n`)],
   ["a table with more columns", `Note,Name,Id\n"old, lost",${NAME},${A}\n,${NAME},${B}`],
   ["lines with dashes", `${NAME} - ${A}\n${B} – ${NAME}`],
   ["bullets", `- ${NAME} -> ${A}\n* ${NAME} (${B})`],

@@ -40,27 +40,19 @@ export function databaseErrorOf(error: unknown): DatabaseError {
   );
 }
 
-/** Connects to the first of the URL's servers that answers and can be written. */
-export async function connectPostgres({ servers, parameters }: PostgresUrl): Promise<pg.Client> {
+/** Connects to the URL's server. Rejects unless that server can be written. */
+export async function connectPostgres({ server, parameters }: PostgresUrl): Promise<pg.Client> {
   // pgpass takes this path only from the environment.
   if (parameters["passfile"]) process.env["PGPASSFILE"] = parameters["passfile"];
-  const errors: DatabaseError[] = [];
-  for (const server of servers) {
-    const [first, second] = encryptionsOf(server, parameters);
-    let outcome = await attempt(server, parameters, first);
-    if ("error" in outcome && outcome.isRefused && second !== undefined) {
-      if (outcome.hasTls) errors.push(outcome.error);
-      outcome = await attempt(server, parameters, second);
-    }
-    if (!("error" in outcome)) return outcome;
-    errors.push(outcome.error);
-  }
-  const messages = new Set(errors.map(({ message }) => message));
-  throw new DatabaseError(
-    [...messages].join("; "),
-    errors.some(({ isTemporary }) => isTemporary),
-    errors.findLast(({ code }) => code !== undefined)?.code,
-  );
+  const [usual, fallback] = encryptionsOf(server, parameters);
+  const first = await attempt(server, parameters, usual);
+  if (!("error" in first)) return first;
+  if (!first.isRefused || fallback === undefined) throw first.error;
+  const second = await attempt(server, parameters, fallback);
+  if (!("error" in second)) return second;
+  const { message, isTemporary, code } = second.error;
+  if (!first.hasTls || first.error.message === message) throw second.error;
+  throw new DatabaseError(`${first.error.message}; ${message}`, isTemporary, code ?? first.error.code);
 }
 
 /** Ends a connection, also if the server does not answer. */

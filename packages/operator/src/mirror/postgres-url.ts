@@ -1,8 +1,11 @@
-// The grammar is that of libpq. The driver's parser knows no lists of hosts, and gives `sslmode` other meanings.
+// The parameters mean what they mean to libpq. With `uselibpqcompat`, the driver's own parser still ignores
+// PGSSLROOTCERT and `sslcrl`, and so would check the server less than the URL asks for.
+import { unescape as decoded } from "node:querystring";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 
-const URL_PARTS = /^postgres(?:ql)?:\/\/(?:([^:/?]*)(?::([^/]*))?@)?([^/?@]*)(?:\/([^?@]*))?(?:\?(.*))?$/s;
-const HOST_AND_PORT = /^(?:\[([^\]]+)\]|([^:[\]]*))(?::(\d*))?$/;
+/** libpq allows a user or a port without a host, and `URL` does not. */
+const MISSING_HOST = /^(\w+:\/\/(?:[^/?]*@)?)(?=(:\d*)?([/?]|$))/;
+const NO_HOST = "no-host.invalid";
 /** The parameters that the mirror reads, each with the variable that gives its default. */
 const VARIABLES = {
   host: "PGHOST",
@@ -46,7 +49,7 @@ const UNSUPPORTED = ["service", "require_auth", "requirepeer", "requiressl", "ss
 /** The parameters of a connection, under libpq's names. */
 export type UrlParameters = Readonly<Record<string, string | undefined>>;
 
-/** One of the servers that a URL lists. */
+/** The server that a URL names. */
 export interface Server {
   /** A name, an address, or the folder of a socket. */
   readonly host: string;
@@ -59,7 +62,7 @@ export interface Server {
 export interface PostgresUrl {
   /** The URL without its user, password and parameters. */
   readonly label: string;
-  readonly servers: readonly Server[];
+  readonly server: Server;
   readonly parameters: UrlParameters;
   /** The names of the parameters that have no effect. */
   readonly ignored: readonly string[];
@@ -67,29 +70,31 @@ export interface PostgresUrl {
 
 /** Undefined if the text is no URL of PostgreSQL. */
 export function readPostgresUrl(text: string): PostgresUrl | undefined {
-  const [whole, user, password, authority = "", dbname, query = ""] = URL_PARTS.exec(text) ?? [];
-  const places = authority.split(",").map((each) => HOST_AND_PORT.exec(each));
-  const pairs = query.split("&").flatMap((each) => (each === "" ? [] : [/^([\w%.-]+)=(.*)$/s.exec(each)]));
-  if (whole === undefined || places.includes(null) || pairs.includes(null)) return undefined;
+  const url = URL.parse(text.replace(MISSING_HOST, `$1${NO_HOST}`));
+  if (url === null || !/^postgres(ql)?:\/\//.test(text)) return undefined;
+  // To libpq, a plus sign is no space.
+  const query = new URLSearchParams(url.search.replaceAll("+", "%2B"));
+  // An unescaped sign in a password moves the rest of it into these parts, which messages show.
+  if (text.includes("#") || [url.pathname, ...query.keys()].some((part) => part.includes("@")))
+    return undefined;
 
-  const host = places.map((place) => place?.[1] ?? place?.[2]).join();
-  const port = places.map((place) => place?.[3]).join();
-  const given = new Map<string, string>();
-  for (const [name, value] of Object.entries({ user, password, host, port, dbname }))
-    if (value) given.set(name, decoded(value));
-  for (const [, name = "", value = ""] of pairs as RegExpExecArray[])
-    given.set(decoded(name), decoded(value));
+  const host = url.hostname === NO_HOST ? "" : url.hostname.replace(/^\[(.*)\]$/, "$1");
+  const parts = {
+    user: url.username,
+    password: url.password,
+    host,
+    port: url.port,
+    dbname: url.pathname.slice(1),
+  };
+  const named = Object.entries(parts).filter(([, value]) => value !== "");
+  const given = new Map([...named.map(([name, value]) => [name, decoded(value)] as const), ...query]);
   const parameters = parametersOf(given);
   return {
-    label: `postgres://${authority || "localhost"}${dbname === undefined ? "" : `/${dbname}`}`,
-    servers: serversOf(parameters),
+    label: `postgres://${url.host.replace(NO_HOST, "localhost")}${url.pathname}`,
+    server: serverOf(parameters),
     parameters,
     ignored: [...given.keys()].filter((name) => !Object.hasOwn(VARIABLES, name)),
   };
-}
-
-function decoded(text: string): string {
-  return text.replace(/(%[\da-f]{2})+/gi, (run) => Buffer.from(run.replaceAll("%", ""), "hex").toString());
 }
 
 function refuseUnsupported(given: ReadonlyMap<string, string>): void {
@@ -115,18 +120,9 @@ function parametersOf(given: ReadonlyMap<string, string>): UrlParameters {
   return parameters;
 }
 
-function serversOf({ host = "", hostaddr = "", port = "" }: UrlParameters): Server[] {
-  const hosts = host.split(",");
-  const addresses = hostaddr.split(",");
-  const ports = port.split(",");
-  const length = Math.max(hosts.length, addresses.length);
-  if (
-    ![1, length].includes(ports.length) ||
-    ports.some((each) => !/^\d*$/.test(each) || Number(each) > 65_535)
-  )
-    throw new ConfigurationError("--to: give one port up to 65535, or one for each host");
-  return Array.from({ length }, (_, at) => {
-    const address = addresses[at] || hosts[at] || "localhost";
-    return { host: hosts[at] || address, address, port: Number((ports[at] ?? ports[0]) || 5432) };
-  });
+function serverOf({ host, hostaddr, port = "5432" }: UrlParameters): Server {
+  if (`${host}${hostaddr}`.includes(",") || !/^\d+$/.test(port) || Number(port) > 65_535)
+    throw new ConfigurationError("--to: give one host, and one port up to 65535");
+  const address = hostaddr ?? host ?? "localhost";
+  return { host: host ?? address, address, port: Number(port) };
 }

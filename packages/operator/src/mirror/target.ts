@@ -9,7 +9,7 @@ export function targetOf(text: string): Target {
   const url = readPostgresUrl(text);
   if (url === undefined)
     throw new ConfigurationError(
-      "--to takes a file for SQLite, or postgres://USER:PASSWORD@HOST:PORT/DATABASE. In a password, write / ? # @ as %2F %3F %23 %40",
+      "--to takes a file for SQLite, or postgres://USER:PASSWORD@HOST:PORT/DATABASE with one host. In a password, write / ? # @ as %2F %3F %23 %40",
     );
   return {
     label: url.label,

@@ -18,49 +18,26 @@ function file(bytes: Uint8Array | string): string {
   return path;
 }
 
-function utf16(text: string, bigEndian = false): Uint8Array {
-  const bytes = Buffer.from(text, "utf16le");
-  return bigEndian ? bytes.swap16() : bytes;
-}
-
 const TEXT = '{\r\n  "name": "Zürich 💠"\r\n}\r\n';
 
 test.each([
   ["UTF-8", Buffer.from(TEXT)],
   ["UTF-8 with a byte-order mark", Buffer.from(`\uFEFF${TEXT}`)],
-  ["UTF-16, little-endian", utf16(`\uFEFF${TEXT}`)],
-  ["UTF-16, big-endian", utf16(`\uFEFF${TEXT}`, true)],
-  ["UTF-16 without a mark, little-endian", utf16(TEXT)],
-  ["UTF-16 without a mark, big-endian", utf16(TEXT, true)],
 ])("a file in %s opens", (_, bytes) => {
   expect(readText(file(bytes), "")).toBe(TEXT);
   expect(readJson(file(bytes), "")).toEqual({ name: "Zürich 💠" });
 });
 
 test.each<[string | Uint8Array, string]>([
-  ["", "it is empty"],
-  [" \n", "it is empty"],
-  ['{\n  // ours\n  "a": 1\n}', "line 2 has a comment"],
-  ['{\n  "a": 1 # ours\n}', "line 2 has a comment"],
-  ['{\n  "a": 1\n  "b": 2\n}', "line 2 lacks a comma"],
-  ['{\n  "a": 1,\n\n}', "line 2 has a comma after the last item"],
+  ["", "is not JSON"],
+  ['{\n  // ours\n  "a": 1\n}', "is not JSON: line 2 column 3"],
+  ['{\r\n  "a": 1\r\n  "b": 2\r\n}', "is not JSON: line 3 column 3"],
   ['{"a": 1,\r"a": 2}', 'line 2, has the name "a" twice'],
   ['{\r\n"a": 1234567890123456781}', 'line 2, has a number in "a" that would be rounded'],
-  [Buffer.concat([Buffer.from("[1,"), utf16("2]")]), "a mix of encodings"],
-  ["[1,\n2,]", "line 2 has a comma after the last item"],
-  ['{\n  "a": 1', "line 2 ends the file too soon: a } is missing"],
-  ["[\n[1]", "line 2 ends the file too soon: a ] is missing"],
-  ['{"a": 1}\n{"a": 2}', "line 2 goes on after the end"],
-  ["{\n“a”: 1}", 'line 2 has other quotation marks than "'],
-  ["{\n'a': 1}", 'line 2 has other quotation marks than "'],
-  ['{\n"a": "C:\\destiny"}', "line 2 has a lone backslash"],
-  ['{"a": "1\t2"}', "line 1 has a tab"],
-  ['{"a": "1\n}', 'line 1 has a text without its closing "'],
-  ['{"a"\n1}', "line 2 lacks a colon"],
-  ['{"a": True}', "line 1 has something that is no JSON"],
-  [Buffer.from('{\n"a": "Zürich"}', "latin1"), "is not UTF-8: line 2 has a letter in another encoding"],
-  [Buffer.from("PK\u0003\u0004\u0014\u0000\u00ff", "latin1"), "is a workbook or an archive"],
-])("invalid JSON is refused with file, line and cause: %j", (bytes, says) => {
+  [Buffer.from('"Zürich"', "latin1"), "save it as UTF-8"],
+  [Buffer.from("\uFEFF1", "utf16le"), "save it as UTF-8"],
+  [Buffer.from("1", "utf16le"), "save it as UTF-8"],
+])("invalid JSON is refused with the file's name: %j", (bytes, says) => {
   const path = file(bytes);
   expect(() => readJson(path, "")).toThrow(ConfigurationError);
   expect(() => readJson(path, "")).toThrow(says);
@@ -89,7 +66,7 @@ test("errors name a missing file or a folder, and never quote a file's content",
   expect(() => readText(join(folder, "none"), "make one")).toThrow(/none is missing: make one$/);
   mkdirSync(join(folder, "sub"));
   expect(() => readText(join(folder, "sub"), "")).toThrow(/sub is a folder/);
-  expect(() => readJson(file('{"seed": "5ec4e7" "b"}'), "")).not.toThrow(/5ec4e7/);
+  expect(() => readJson(file('{"seed": x5ec4e7}'), "")).toThrow(/file\.json is not JSON$/);
 });
 
 test("a file above the size limit is refused with its name and the limit", () => {
@@ -98,13 +75,9 @@ test("a file above the size limit is refused with its name and the limit", () =>
   expect(() => readJson(path, "")).toThrow(`${path} is larger than 64 MiB`);
 });
 
-test.each([
-  ["unclosed", "[".repeat(100_000)],
-  ["valid", `${'{"a":'.repeat(65)}1${"}".repeat(65)}`],
-  ["closed by the wrong bracket", "[},".repeat(100_000)],
-])("deep nesting that is %s is refused with the file's name and the limit", (_, text) => {
-  const path = file(text);
-  expect(() => readJson(path, "")).toThrow(`${path} is nested too deeply: line 1 opens more than 64 levels`);
+test.each([65, 100_000])("nesting of %d levels is refused with the file's name and the limit", (depth) => {
+  const path = file(`${'{"a":'.repeat(depth)}1${"}".repeat(depth)}`);
+  expect(() => readJson(path, "")).toThrow(`${path} is nested too deeply: it has more than 64 levels`);
 });
 
 test("nesting up to the limit is read, and brackets inside strings do not count", () => {

@@ -1,6 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { findJsonLoss } from "@destiny/core/kernel/json-loss";
-import { createScanner, type ParseError, printParseErrorCode, visit } from "jsonc-parser";
 import { linesOf, readText } from "./read-text.ts";
 
 /**
@@ -9,7 +8,7 @@ import { linesOf, readText } from "./read-text.ts";
  */
 const DEPTH_MAX = 64;
 
-/** Reads and parses a JSON file. Throws like {@link readText}; a syntax error names its line and cause. */
+/** Reads and parses a JSON file. Throws like {@link readText}; a syntax error has its position if Node gives one. */
 export function readJson(path: string, remedy: string, mebibytesMax?: number): unknown {
   return parseJson(readText(path, remedy, mebibytesMax), path);
 }
@@ -19,84 +18,28 @@ export function readJson(path: string, remedy: string, mebibytesMax?: number): u
  * the `ConfigurationError` never quotes a value, which may be a secret.
  */
 export function parseJson(text: string, name: string): unknown {
-  const tooDeep = offsetBeyondDepth(text);
-  if (tooDeep !== undefined) {
-    throw new ConfigurationError(
-      `${name} is nested too deeply: line ${lastLineOf(text.slice(0, tooDeep))} opens more than ${DEPTH_MAX} levels of lists and objects`,
-    );
-  }
   const value = parseSyntax(text, name);
+  if (isTooDeep(value))
+    throw new ConfigurationError(
+      `${name} is nested too deeply: it has more than ${DEPTH_MAX} levels of lists and objects`,
+    );
   const loss = findJsonLoss(text);
   if (loss === undefined) return value;
-  throw new ConfigurationError(`${name}, line ${lastLineOf(text.slice(0, loss.offset))}, ${loss.cause}`);
+  const line = linesOf(text.slice(0, loss.offset)).length;
+  throw new ConfigurationError(`${name}, line ${line}, ${loss.cause}`);
 }
 
 function parseSyntax(text: string, name: string): unknown {
   try {
     return JSON.parse(text);
-  } catch {
-    throw new ConfigurationError(`${name} is not JSON: ${faultIn(text)}`);
+  } catch (error) {
+    // The rest of the message may quote the text.
+    const position = /\((line \d+ column \d+)\)$/.exec((error as SyntaxError).message)?.[1];
+    throw new ConfigurationError(`${name} is not JSON${position === undefined ? "" : `: ${position}`}`);
   }
 }
 
-/** The offset of the first bracket that exceeds the limit of nesting. */
-function offsetBeyondDepth(text: string): number | undefined {
-  const scanner = createScanner(text, true);
-  const open: string[] = [];
-  while (scanner.getPosition() < text.length) {
-    scanner.scan();
-    const symbol = text.charAt(scanner.getTokenOffset());
-    if (symbol === "[") open.push("]");
-    else if (symbol === "{") open.push("}");
-    else if (symbol === open.at(-1)) open.pop();
-    if (open.length > DEPTH_MAX) return scanner.getTokenOffset();
-  }
-  return undefined;
-}
-
-const SAYS: Readonly<Record<string, string>> = {
-  InvalidCommentToken: "has a comment, which JSON does not allow: remove it",
-  CommaExpected: "lacks a comma",
-  ColonExpected: "lacks a colon between a name and its value",
-  CloseBraceExpected: "ends the file too soon: a } is missing",
-  CloseBracketExpected: "ends the file too soon: a ] is missing",
-  EndOfFileExpected: "goes on after the end of the value: remove what follows it",
-  UnexpectedEndOfString: 'has a text without its closing "',
-  InvalidEscapeCharacter: "has a lone backslash in a text: write \\\\ for it",
-  InvalidCharacter: "has a tab or another control character in a text: write \\t for a tab",
-};
-
-function faultIn(text: string): string {
-  if (text.trim() === "") return "it is empty";
-  const first = firstErrorIn(text);
-  if (first === undefined) return "check its first and last lines";
-  const code = printParseErrorCode(first.error);
-  const before = text.slice(0, first.offset).trimEnd();
-  // The parser reports a missing or trailing comma at the next token, so name the previous token's line.
-  if (code === "CommaExpected") return `line ${lastLineOf(before)} ${SAYS[code]}`;
-  if (before.endsWith(",") && /[}\]]/.test(text.charAt(first.offset))) {
-    return `line ${lastLineOf(before)} has a comma after the last item: remove it`;
-  }
-  const line = lastLineOf(text.slice(0, first.offset));
-  return `line ${line} ${SAYS[code] ?? describeSymbol(text.charAt(first.offset))}`;
-}
-
-/** Keeps one error only: a large file that is not JSON has millions. */
-function firstErrorIn(text: string): ParseError | undefined {
-  let first: ParseError | undefined;
-  const onError = (error: ParseError["error"], offset: number, length: number): void => {
-    first ??= { error, offset, length };
-  };
-  visit(text, { onError }, { disallowComments: true, allowTrailingComma: false });
-  return first;
-}
-
-function describeSymbol(symbol: string): string {
-  if (/[\u2018-\u201f\u00ab\u00bb'`]/.test(symbol)) return 'has other quotation marks than ": replace them';
-  if (symbol === "#") return `${SAYS["InvalidCommentToken"]}`;
-  return 'has something that is no JSON: names and texts stand in ", and values are numbers, texts, true, false or null';
-}
-
-function lastLineOf(text: string): number {
-  return linesOf(text).length;
+function isTooDeep(value: unknown, depth = 1): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  return depth > DEPTH_MAX || Object.values(value).some((member) => isTooDeep(member, depth + 1));
 }

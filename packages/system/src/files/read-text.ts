@@ -1,18 +1,16 @@
-import { isUtf8 } from "node:buffer";
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
 
 const MEBIBYTE = 1_048_576;
 /** The size limit of a file, unless the caller names another. */
 const MEBIBYTES_MAX = 64;
 const CHUNK_BYTES = 65_536;
-const LINE_FEED = 0x0a;
-/** The magic number of zip archives, which include spreadsheet workbooks. */
-const ZIP = Buffer.from("PK\u0003\u0004");
+const UTF_8 = new TextDecoder("utf-8", { fatal: true });
 
 /**
- * The text of a file that people write, edit or export: UTF-8 or UTF-16, with or without a byte-order mark.
- * Throws {@link ConfigurationError} that names the file, the line and what to do; `remedy` says what to do if
+ * The text of a file that people write, edit or export: UTF-8, with or without a byte order mark.
+ * Throws {@link ConfigurationError} that names the file and what to do; `remedy` says what to do if
  * there is no such file.
  */
 export function readText(path: string, remedy: string, mebibytesMax: number = MEBIBYTES_MAX): string {
@@ -97,56 +95,13 @@ function unreadable(path: string, error: unknown): ConfigurationError {
 
 /** The text in these bytes. Throws as {@link readText}. */
 export function decodeText(bytes: Uint8Array, name: string): string {
-  const text = decodeUnicode(bytes, name);
-  if (!text.includes("\0")) return text;
-  // Windows PowerShell's >> appends UTF-16 to a file of any encoding.
-  throw new ConfigurationError(
-    `${name} has zero bytes, as in UTF-32 or a mix of encodings: save it as UTF-8`,
-  );
+  const text = unlessFailing(() => UTF_8.decode(bytes));
+  // A zero byte is valid UTF-8, but no text has one.
+  if (text !== undefined && !text.includes("\0")) return text;
+  throw new ConfigurationError(`${name} is not text in UTF-8: save it as UTF-8`);
 }
 
 /** The lines of a text with the line ends of any system. */
 export function linesOf(text: string): string[] {
   return text.split(/\r\n|\r|\n/);
-}
-
-function decodeUnicode(bytes: Uint8Array, name: string): string {
-  const encoding = encodingOf(bytes);
-  if (encoding !== "utf-8") return decodeWide(bytes, encoding, name);
-  if (isUtf8(bytes)) return new TextDecoder().decode(bytes);
-  if (ZIP.equals(bytes.subarray(0, ZIP.length))) {
-    throw new ConfigurationError(`${name} is a workbook or an archive, not text: export it as CSV or JSON`);
-  }
-  throw new ConfigurationError(
-    `${name} is not UTF-8: line ${firstBadLine(bytes)} has a letter in another encoding: save the file as UTF-8`,
-  );
-}
-
-/**
- * Detects the encoding from the byte-order mark, or else from a zero byte in the first character. The second
- * test assumes that the file begins with an ASCII character.
- */
-export function encodingOf([first = 1, second = 1]: Uint8Array): "utf-8" | "utf-16le" | "utf-16be" {
-  if ((first === 0xff && second === 0xfe) || second === 0) return "utf-16le";
-  if ((first === 0xfe && second === 0xff) || first === 0) return "utf-16be";
-  return "utf-8";
-}
-
-function decodeWide(bytes: Uint8Array, encoding: string, name: string): string {
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new ConfigurationError(`${name} is not text: save it as UTF-8`);
-  }
-}
-
-function firstBadLine(bytes: Uint8Array): number {
-  let line = 1;
-  let start = 0;
-  for (let end = bytes.indexOf(LINE_FEED); end >= 0; end = bytes.indexOf(LINE_FEED, start)) {
-    if (!isUtf8(bytes.subarray(start, end))) break;
-    start = end + 1;
-    line += 1;
-  }
-  return line;
 }

@@ -94,7 +94,7 @@ test.each([
   ["less.csv", ",a,b\na,1,2\n", "2 regions need 2 rows, not 1"],
   ["twice.csv", ",a,a\na,1,2\na,2,1\n", "two regions have the same name"],
   ["empty.csv", "", "it has no regions"],
-  ["text.json", "rtt", "text.json is not JSON: line 1"],
+  ["text.json", "rtt", "text.json is not JSON"],
   ["list.json", '{"regions":["a"]}', '"rttMs" must be a list of rows of milliseconds'],
   ["rates.json", '{"regions":["a"],"rttMs":[[1]],"bandwidth":{}}', '"bandwidth" needs "interfaceMbps"'],
 ])("%s is refused with the reason", (name, text, reason) => {

@@ -2,7 +2,7 @@ import { fstatSync, readFileSync } from "node:fs";
 import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { createClientKey, readClientId } from "@destiny/node/configuration/key-files";
 import { isThere } from "@destiny/system/files/read-text";
-import { SavedText } from "@destiny/system/files/saved-text";
+import { lineEndOf } from "@destiny/system/files/saved-text";
 import { Command } from "commander";
 import { jsonOption } from "../../options/options.ts";
 import { UsageError } from "../../output/failure.ts";
@@ -60,16 +60,17 @@ function printId(id: string, { json }: KeyOptions): void {
 }
 
 /**
- * Serves `>> LIST`: prints the id in the encoding and with the line ends of the list, and on a line of its own
+ * Serves `>> LIST`: prints the id with the line ends of the list, and on a line of its own
  * unless a script has begun that line. Returns false if the output is no file that can be read, as under macOS.
  */
 function printIntoList(id: string): boolean {
   const found = invocation().stdout === process.stdout ? fstatSync(1) : undefined;
   const bytes = found?.isFile() && found.size <= LIST_BYTES_MAX && unlessFailing(() => readFileSync(OUTPUT));
   if (!bytes) return false;
-  const list = new SavedText(bytes, "the list");
-  const lastLine = list.text.slice(list.text.lastIndexOf("\n") + 1);
+  const list = new TextDecoder().decode(bytes);
+  const lastLine = list.slice(list.lastIndexOf("\n") + 1);
   const isComplete = /[\da-f]{64}|^#/i.test(lastLine) && !/[\s,;=]$/.test(lastLine);
-  process.stdout.write(list.encode(`${isComplete ? "\n" : ""}${id}\n`));
+  const lineEnd = lineEndOf(list);
+  process.stdout.write(`${isComplete ? lineEnd : ""}${id}${lineEnd}`);
   return true;
 }

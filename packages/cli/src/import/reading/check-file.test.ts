@@ -164,7 +164,7 @@ test.for<[string, z.ZodType, string, ReadingOptions?]>([
 
 test.for<[string, string | Buffer, ReadingOptions?]>([
   ["a title and empty rows", "Price, by item;;\r\n;;\r\nItem ID;PRICE;\r\n\r\né€;1,5;\r\n;;\r\n"],
-  ["UTF-16 and tabs", Buffer.from("\ufeffprice\titem_id\r1.5\té€", "utf16le")],
+  ["UTF-16 and tabs", Buffer.from("\ufeffprice\titem_id\r1.5\té€", "utf16le"), { encoding: "utf-16" }],
   ["Windows-1252", Buffer.from("itemId|price\n\xe9\x80|1.5", "latin1"), { encoding: "windows-1252" }],
   ["other headings", "Nr,price,note\né€,1.5,x", { column: new Map([["Nr", "itemId"]]), ignore: ["note"] }],
   ["spaces after separators", "price, itemId\n1.5, é€"],
@@ -187,7 +187,9 @@ test.for<[string, string | Buffer]>([
   ["--encoding", Buffer.from("itemId,price\n\xe9,1", "latin1")],
   ["give each row one line", '{\n"itemId":"a"}'],
   ["row 1: ", '{"itemId":"\\ud800","price":1}'],
-  ["workbook", "PK\x03\x04"],
+  ["workbook", "PK\x03\x04\x14\x00"],
+  ["--encoding utf-16", Buffer.from("\ufeffitemId,price\na,1", "utf16le")],
+  ["--encoding utf-16", Buffer.from("itemId,price\na,1", "utf16le")],
   [
     'row 2: the line has a number in "price" that would be rounded',
     '\n{"itemId":"a","price":9007199254740993}',

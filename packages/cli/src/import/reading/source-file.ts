@@ -1,13 +1,11 @@
 import { createHash } from "node:crypto";
 import { createReadStream, statSync } from "node:fs";
 import { TextDecoder } from "node:util";
-import { encodingOf, isThere } from "@destiny/system/files/read-text";
+import { unlessFailing } from "@destiny/core/kernel/thrown";
+import { isThere } from "@destiny/system/files/read-text";
 import { Failure, UsageError } from "../../output/failure.ts";
 
 const BLOCK_BYTES = 65_536;
-/** How zip archives, gzip files and Excel's older workbooks begin, in hexadecimal. */
-const PACKED = /^(504b0304|1f8b|d0cf11e0)/;
-const UTF8_MARK = "efbbbf";
 
 /** Throws a {@link UsageError} unless the path names a regular file. */
 export function checkIsFile(path: string): void {
@@ -22,7 +20,6 @@ export class SourceFile {
   readonly #encoding: string | undefined;
   readonly #blockDigests: string[] = [];
 
-  /** A byte-order mark overrides `encoding`. */
   constructor(path: string, encoding?: string) {
     checkIsFile(path);
     this.path = path;
@@ -36,15 +33,14 @@ export class SourceFile {
   }
 
   async *texts(): AsyncGenerator<string> {
-    let decoder: TextDecoder | undefined;
+    const decoder = this.#newDecoder();
     let index = 0;
     for await (const block of createReadStream(this.path, { highWaterMark: BLOCK_BYTES })) {
       this.#compare(index++, createHash("sha256").update(block).digest("base64"));
-      decoder ??= this.#decoderFor(block);
       yield this.#decode(decoder, block);
     }
     this.#compare(index, "end");
-    if (decoder !== undefined) yield this.#decode(decoder);
+    yield this.#decode(decoder);
   }
 
   #compare(index: number, digest: string): void {
@@ -53,29 +49,20 @@ export class SourceFile {
       throw new Failure(`${this.path} has changed since it was checked: put the checked file back`);
   }
 
-  #decoderFor(first: Buffer): TextDecoder {
-    const start = first.toString("hex", 0, 4);
-    if (PACKED.test(start))
-      throw new UsageError(`${this.path} is a workbook or an archive: save or unpack it as CSV`);
-    const found = encodingOf(first);
-    const isCertain = found !== "utf-8" || start.startsWith(UTF8_MARK);
+  #newDecoder(): TextDecoder {
     try {
-      return new TextDecoder(isCertain ? found : this.#encoding, { fatal: true });
+      return new TextDecoder(this.#encoding, { fatal: true });
     } catch {
       throw new UsageError(`--encoding ${this.#encoding} is unknown: give one such as windows-1252`);
     }
   }
 
   #decode(decoder: TextDecoder, block?: Buffer): string {
-    let text: string;
-    try {
-      text = decoder.decode(block, { stream: block !== undefined });
-    } catch {
-      throw new UsageError(
-        `${this.path} is not in ${decoder.encoding}: name its encoding, such as --encoding windows-1252 for Excel in western Europe and America`,
-      );
-    }
-    if (!text.includes("\0")) return text;
-    throw new UsageError(`${this.path} has zero bytes, as in UTF-32 or a mix of encodings: save it as UTF-8`);
+    const text = unlessFailing(() => decoder.decode(block, { stream: block !== undefined }));
+    // A zero byte is valid in most encodings, but no text has one.
+    if (text !== undefined && !text.includes("\0")) return text;
+    throw new UsageError(
+      `${this.path} is not text in ${decoder.encoding}: name its encoding, such as --encoding windows-1252 for Excel's CSV in western Europe and America, or --encoding utf-16 for its Unicode text. Save a workbook as CSV`,
+    );
   }
 }

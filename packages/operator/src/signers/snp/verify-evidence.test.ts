@@ -128,7 +128,7 @@ test("Turin's firmware is read in its own layout, and needs a minimum for its fi
 
 test("certificates from files stand in for an empty or a damaged table", () => {
   const [vcek, ...chain] = certificatesOfTable(Buffer.from(milan.table, "hex"));
-  const pem = Buffer.from(`\ufeff${chain.join("").replaceAll("\n", "\r\n")}`, "utf16le");
+  const pem = Buffer.from(`\ufeff${chain.join("").replaceAll("\n", "\r\n")}`);
   const certificatePaths = [file("chain.pem", pem), file("vcek.der", vcek?.raw ?? "")];
   for (const certificates of [
     "",
