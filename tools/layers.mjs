@@ -73,7 +73,7 @@ export const replicaPartMayImport = {
   reads: ["base", "state", "execution", "checkpoints"],
   intake: ["base", "state", "execution", "replies", "checkpoints"],
   clock: ["base", "state", "execution", "intake"],
-  peers: ["checkpoints", "intake"],
+  peers: ["base", "checkpoints", "intake"],
   epochs: ["base", "state", "checkpoints", "intake"],
   attachments: ["state", "execution", "reads", "clock"],
 };

@@ -4,7 +4,7 @@ import { claimOf, replyFromJson, replyToJson } from "@destiny/client/proofs/repl
 import { toVerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
-import { LateProofs, type LateProofsOptions } from "@destiny/core/replica/replies/late-proofs";
+import { LateProofs } from "@destiny/core/replica/replies/late-proofs";
 import { proven } from "@destiny/core/replica/replies/replies";
 import type { ExecutionClaim } from "@destiny/core/wire/claim";
 import { clientIdOf, SESSION_BYTES, SIGNING_PREFIX } from "@destiny/core/wire/clients/client-id";
@@ -39,7 +39,7 @@ function replyOf(stage: Stage, client: string, timestamp: number): ProvenReply {
 function lateRootOf(stage: Stage, client: string, timestamp: number): string | undefined {
   const claims: ExecutionClaim[] = [];
   const jobs = { certify: (claim: ExecutionClaim) => void claims.push(claim) };
-  const late = new LateProofs({ hash: digestOf, jobs } as unknown as LateProofsOptions);
+  const late = new LateProofs({ hash: digestOf, jobs } as never, {} as never);
   late.ask(client, present(stage.state.clients.reply(client, timestamp), "a kept reply"), true);
   return claims[0]?.root;
 }

@@ -1,6 +1,7 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { OrderingProtocol } from "@destiny/core/ordering/orderer";
 import { loadedProtocol } from "@destiny/protocols/catalogue";
+import { intercept } from "@destiny/simulator/recording/intercept";
 import { expect, test } from "vitest";
 import { playSeeds } from "./campaign.ts";
 import { replay } from "./replay.ts";
@@ -33,10 +34,11 @@ function forgetful(ordering: OrderingProtocol): OrderingProtocol {
     ...ordering,
     create: (context) => {
       if (context.self !== 1) return ordering.create(context);
-      const superior: typeof context.superior = Object.create(context.superior);
-      superior.execute = (delivery) => {
-        if (delivery.seq % 5 !== 0) context.superior.execute(delivery);
-      };
+      const superior = intercept(context.superior, {
+        execute(delivery) {
+          if (delivery.seq % 5 !== 0) context.superior.execute(delivery);
+        },
+      });
       return ordering.create({ ...context, superior });
     },
   };

@@ -5,6 +5,7 @@ import type { Delivery, Orderer, OrdererContext, OrderingProtocol } from "@desti
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { AssignRequest } from "@destiny/core/wire/peers/messages";
 import type { Value } from "@destiny/core/wire/value";
+import { intercept } from "@destiny/simulator/recording/intercept";
 import type { Observer } from "./observer.ts";
 
 /** Wraps an ordering, and reports its calls to the surrounding replica. */
@@ -45,9 +46,7 @@ function watchedSuperior(
   observer: Required<Observer>,
 ): OrdererContext["superior"] {
   const { self, outbox, superior } = context;
-  // Everything else, getters too, is the superior's own.
-  const watched: OrdererContext["superior"] = Object.create(superior);
-  return Object.assign(watched, {
+  return intercept(superior, {
     execute(delivery: Delivery) {
       markers.push(outbox, () => observer.delivered(self, delivery));
       superior.execute(delivery);

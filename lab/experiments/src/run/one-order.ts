@@ -2,6 +2,7 @@ import type { ReplicaId, SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import type { Delivery, OrdererContext, OrderingProtocol, Routing } from "@destiny/core/ordering/orderer";
 import type { AssignRequest } from "@destiny/core/wire/peers/messages";
+import { intercept } from "@destiny/simulator/recording/intercept";
 
 /** Descriptions kept: one is enough to fail a run, a few help to see why. */
 const FOUND_MAX = 20;
@@ -59,9 +60,7 @@ export class OneOrder {
   }
 
   #watched({ self, superior }: OrdererContext): OrdererContext["superior"] {
-    // Everything else, getters too, is the superior's own.
-    const watched: OrdererContext["superior"] = Object.create(superior);
-    return Object.assign(watched, {
+    return intercept(superior, {
       execute: (delivery: Delivery) => {
         this.#execute(self, delivery.value.digest, delivery.seq);
         superior.execute(delivery);

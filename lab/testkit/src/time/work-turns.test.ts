@@ -6,6 +6,8 @@ import { encodeRequest } from "@destiny/core/key-value/requests";
 import { defaultParameters } from "@destiny/core/parameters";
 import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
 import { RequestHandler } from "@destiny/core/replica/intake/request-handler";
+import { RequestPolicy } from "@destiny/core/replica/intake/request-policy";
+import { Responder } from "@destiny/core/replica/intake/responder";
 import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
@@ -171,18 +173,17 @@ test("without room to wait, the operations beyond the turn fail as overloaded an
 test("an identity with many deferred requests gets Busy until they have run, and another identity does not", () => {
   const { stage } = open();
   const replies: Reply[] = [];
-  const { clients, executor, time } = stage.state;
-  const handler = new RequestHandler({
-    turns: stage.state.turns,
-    epoch: stage.state.epoch,
-    self: 0,
-    clients,
-    executor,
-    time,
-    parameters: defaultParameters(3),
-    orderer: { routing: { coordinatorOf: () => 0, away: [] } },
-    reply: (reply: Reply) => replies.push(reply),
-  } as unknown as ConstructorParameters<typeof RequestHandler>[0]);
+  const outbox = { push: ({ reply }: { reply: Reply }) => replies.push(reply) };
+  const context = { self: 0, parameters: defaultParameters(3), outbox } as never;
+  const orderer = { routing: { coordinatorOf: () => 0, away: [] } } as never;
+  const policy = new RequestPolicy(context, stage.state, { orderer });
+  const responder = new Responder(context, stage.state, { orderer, policy });
+  const handler = new RequestHandler(context, stage.state, {
+    orderer,
+    policy,
+    responder,
+    upcalls: { sendNotice() {} },
+  } as never);
   const sessionOf = (name: string): string => keyOf("a") + name.padEnd(SESSION_BYTES);
   const submit = (client: string): unknown => {
     handler.submit(calls(client, ["cheap"]));

@@ -13,12 +13,12 @@ import { type ClientRead, type ReadSource, ReadTopic } from "@destiny/core/repli
 import { CallerPart } from "@destiny/core/replica/execution/invocation/caller-reads";
 import { Gate } from "@destiny/core/replica/intake/gate/gate";
 import { RequestQueue } from "@destiny/core/replica/intake/request-queue";
+import { WaitingReads } from "@destiny/core/replica/reads/certified/waiting-reads";
 import { Dependencies } from "@destiny/core/replica/reads/live/dependencies";
 import { LiveFeeds } from "@destiny/core/replica/reads/live/live-feeds";
 import { SharedResults } from "@destiny/core/replica/reads/live/shared-results";
 import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
 import { UnanimousReads } from "@destiny/core/replica/reads/unanimous/unanimous-reads";
-import { WaitingReads } from "@destiny/core/replica/reads/certified/waiting-reads";
 import { Replica } from "@destiny/core/replica/replica";
 import { LateProofs } from "@destiny/core/replica/replies/late-proofs";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -97,7 +97,10 @@ function turnsAtGate(): Take {
 
 function lateProofs(): Take {
   const certify = vi.fn();
-  const proofs = new LateProofs({ self: 0, faults, port, hash, jobs: { certify }, callerOf } as never);
+  const proofs = new LateProofs(
+    { self: 0, faults, port, hash, jobs: { certify }, callerOf } as never,
+    {} as never,
+  );
   return (key) => {
     const seq = certify.mock.calls.length;
     proofs.ask(

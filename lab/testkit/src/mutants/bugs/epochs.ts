@@ -76,9 +76,9 @@ const SIMULATED = plant("single-hybster", 3, {
   "epoch-no-offset": {
     title: "counts the slots of replies from 0 in each epoch",
     source: "S10, S11",
-    file: "packages/core/src/replica/epochs/slot-offset.ts",
-    find: "seq: delivery.seq + slotsBefore }",
-    replace: "seq: delivery.seq }",
+    file: "packages/core/src/replica/base/order-position.ts",
+    find: "seq: position.seq + slotsBefore }",
+    replace: "seq: position.seq }",
   },
   "epoch-clients-forgotten": {
     title: "begins an epoch with an empty client table: a repeated request executes again",
@@ -222,8 +222,8 @@ const TESTED = plant("destiny", 3, {
     title: "passes a guest's frames to the instances: retired keys take part in the next epoch",
     source: "E5",
     file: "packages/core/src/replica/replica.ts",
-    find: "return from < this.#context.faults.n && this.#orderer",
-    replace: "return this.#orderer",
+    find: "return from < context.faults.n && orderer",
+    replace: "return orderer",
     test: ["lab/testkit/src/epochs/learner.test.ts", "a member takes nothing from a guest"],
   },
   "epoch-guest-as-member": {
@@ -235,8 +235,8 @@ const TESTED = plant("destiny", 3, {
     more: [
       {
         file: "packages/core/src/replica/epochs/epochs.ts",
-        find: "else if (from >= this.#options.faults.n)",
-        replace: "else if (from >= this.#options.faults.n && message instanceof FetchNodes)",
+        find: "else if (from >= this.#context.faults.n)",
+        replace: "else if (from >= this.#context.faults.n && message instanceof FetchNodes)",
       },
     ],
     test: [LIES, "a former member gets no answer"],

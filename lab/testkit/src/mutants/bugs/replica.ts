@@ -6,7 +6,7 @@ const REPLIES = "packages/core/src/replica/replies/replies.ts";
 const CHECKPOINTS = "packages/core/src/replica/checkpoints/checkpoints.ts";
 const ANCHORS = "packages/core/src/replica/checkpoints/anchors.ts";
 const PROOFS = "packages/core/src/replica/replies/execution-proofs.ts";
-const SUPERIOR = "packages/core/src/replica/wiring/superior.ts";
+const BATCH_SOURCE = "packages/core/src/replica/intake/batch-source.ts";
 const PROOFS_TEST = "packages/core/src/replica/replies/execution-proofs.test.ts";
 const FIRST_VIEW = "lab/testkit/src/attacks/first-view.test.ts";
 
@@ -30,8 +30,8 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "executes a command whoever proposed it, not only where its client is assigned",
     source: "H10",
     file: EXECUTOR,
-    find: "return !partitioned || clients.coordinator(request.client) === coordinator;",
-    replace: "return !partitioned || coordinator >= 0;",
+    find: "return !isPartitioned() || clients.coordinator(request.client) === coordinator;",
+    replace: "return !isPartitioned() || coordinator >= 0;",
     test: [FIRST_VIEW, "H10"],
   },
   "assign-per-nonce-ignored": {
@@ -127,7 +127,7 @@ export const REPLICA_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "given-back-batch-lost": {
     title: "does not propose again what a batch of its own did not execute",
     source: "dqbft.md 14, no re-queue at home",
-    file: SUPERIOR,
+    file: BATCH_SOURCE,
     find: "handler.onDelivered(requests);",
     test: ["lab/testkit/src/attacks/first-view.test.ts", "H10: what clients left behind"],
   },

@@ -32,7 +32,7 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "unstable-states-unbounded": {
     title: "executes on, however many checkpoints are not stable",
     source: "dqbft.md 5",
-    file: "packages/core/src/replica/wiring/superior.ts",
+    file: "packages/core/src/replica/wiring/upcalls.ts",
     find: "checkpointer.awaitsAnchor()",
     replace: "false",
     test: [UNSTABLE_TEST, "that gets no proofs"],

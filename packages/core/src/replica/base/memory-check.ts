@@ -4,18 +4,12 @@ import type { FaultModel } from "../../kernel/fault-model.ts";
 import { type ReplicaId, ROOT } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import { Milestones } from "../../wire/peers/milestones.ts";
+import type { PartContext } from "./part-context.ts";
 
 /** What the driver knows about the stored data that a replica starts from. */
 export interface MemoryOrigin {
   /** Whether the data of earlier runs is known to be lost, entirely or in its newest part. */
   readonly lost: boolean;
-}
-
-export interface MemoryCheckOptions {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  readonly outbox: Outbox;
-  readonly origin: MemoryOrigin;
 }
 
 /**
@@ -55,7 +49,10 @@ export class MemoryCheck {
   /** Whether enough peers for a quorum had agreed one status period ago. */
   #hadQuorum = false;
 
-  constructor({ self, faults, outbox, origin }: MemoryCheckOptions) {
+  constructor(
+    { self, faults, outbox }: Pick<PartContext, "self" | "faults" | "outbox">,
+    origin: MemoryOrigin,
+  ) {
     this.#self = self;
     this.#faults = faults;
     this.#outbox = outbox;

@@ -17,3 +17,11 @@ export const END_OF_SLOT = 0xffff;
 export function isBefore(a: OrderPosition, b: OrderPosition): boolean {
   return a.seq < b.seq || (a.seq === b.seq && a.entry < b.entry);
 }
+
+/** Counts a position from the genesis. The ordering counts from the epoch's start. */
+export function fromGenesis<T extends OrderPosition>(
+  position: T,
+  { slotsBefore }: { readonly slotsBefore: number },
+): T {
+  return slotsBefore === 0 ? position : { ...position, seq: position.seq + slotsBefore };
+}

@@ -1,5 +1,7 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { Rules } from "../../kernel/rules.ts";
+import type { Delivery } from "../../ordering/orderer.ts";
+import type { EntryListener, ExecutedEntry } from "../execution/entry-step.ts";
 import { AMPLE } from "../state/quota/disk-reports.ts";
 
 /**
@@ -35,7 +37,7 @@ interface DiskDemand {
  * after a restart. Every replica executes the same entries and resumes only from checkpoints, so all replicas
  * find a checkpoint due after the same slot.
  */
-export class CheckpointWork {
+export class CheckpointWork implements EntryListener {
   readonly #bytesMax: number;
   readonly #quota: DiskDemand;
   readonly #rules: Rules;
@@ -60,6 +62,13 @@ export class CheckpointWork {
     if (this.#units * UNIT_BYTES >= (this.#rules.distantCheckpoints ? distance : this.#bytesMax)) return true;
     if (this.#bytes >= distance) return true;
     return this.#isRequested && this.#slots >= REQUESTED_SLOTS_MIN;
+  }
+
+  onExecuted({ seq, value }: Delivery, entry: ExecutedEntry): void {
+    this.add(value.bytes.length, entry.commands, entry.steps, seq);
+    this.addUnits(entry.units);
+    this.noteState(entry.serviceBytes);
+    if (entry.requestsCheckpoint) this.request();
   }
 
   /** Notes a client's request, which holds until the next checkpoint (docs/design.md#checkpoints). */

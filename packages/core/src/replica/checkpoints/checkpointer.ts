@@ -1,14 +1,8 @@
-import type { Effect, Watermark } from "../../effects/effects.ts";
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
+import type { Watermark } from "../../effects/effects.ts";
 import type { Digest, ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
 import { invariant } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import { rulesOf } from "../../kernel/rules.ts";
-import type { Transit } from "../../kernel/transit.ts";
 import type { Orderer, Saved } from "../../ordering/orderer.ts";
-import type { Parameters } from "../../parameters.ts";
 import { type CacheUsage, HotNodes } from "../../state-tree/hot-nodes.ts";
 import type { NodeStore } from "../../state-tree/node-store.ts";
 import { FetchAnchor } from "../../wire/members/handover.ts";
@@ -16,9 +10,9 @@ import { Anchor } from "../../wire/peers/anchor.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { CheckpointProof, CheckpointSig } from "../../wire/peers/progress.ts";
 import { FetchNodes, StateDeclined, StatePages } from "../../wire/peers/state-transfer.ts";
-import type { Hash } from "../../wire/value.ts";
-import type { HistoryObserver } from "../base/history-observer.ts";
-import type { StateParts } from "../execution/execution-state.ts";
+import type { PartContext } from "../base/part-context.ts";
+import { HELP_TIMER, STATUS_TIMER, TAKING_TIMER, TRANSFER_TIMER } from "../base/root-timers.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
 import { Anchors } from "./anchors.ts";
 import { Checkpoints } from "./checkpoints.ts";
 import type { OlderCheckpoint, TakenState, Taking } from "./forms/taken-state.ts";
@@ -42,36 +36,17 @@ const SMALL_QUEUE_BYTES = 16_384;
 /** Delay until the next slice, unless another event comes first. */
 const SLICE_DELAY = 1_000;
 
-export interface CheckpointerOptions extends StateParts {
-  readonly hash: Hash;
-  /** The slot of this epoch in which the epoch has ended, or infinity. */
-  readonly finalSeq: () => SequenceNumber;
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  readonly parameters: Parameters;
+interface CheckpointerParts {
   /** The store that holds the nodes of the state tree. */
   readonly nodes: NodeStore;
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  /** Peers that have sent no status for two periods. */
-  readonly unheard: ReadonlySet<ReplicaId>;
-  readonly transit?: Transit | undefined;
-  readonly timer: TimerId;
-  /** The timer that continues a partly hashed checkpoint, or a partly read answer to a peer. */
-  readonly takingTimer: TimerId;
-  readonly history?: HistoryObserver | undefined;
-  readonly orderer: () => Orderer;
-  readonly push: (effect: Effect) => void;
-  /** Called when the slots up to `seq` are executed here and covered by a stable checkpoint. */
-  readonly covered: (seq: SequenceNumber) => void;
-  /**
-   * Called after a state transfer has set the client table and the service to their state after this slot.
-   */
-  readonly installed: (seq: SequenceNumber) => void;
+  readonly orderer: Orderer;
+  readonly silence: { readonly unheard: ReadonlySet<ReplicaId> };
+  readonly proofs: { retire(stable: SequenceNumber, keptSlots: number): void };
+  /** Is told when a state transfer has installed the state after a slot, counted from the genesis. */
+  readonly upcalls: { installed(seq: SequenceNumber): void };
 }
 
-/** A state to restart from, as an {@link Effect} of type `save-checkpoint` has saved it. */
+/** A state to restart from, as an effect of type `save-checkpoint` has saved it. */
 export interface RestoredCheckpoint {
   readonly seq: SequenceNumber;
   readonly pages: readonly Uint8Array[];
@@ -88,17 +63,20 @@ interface PendingCheckpoint {
 
 /**
  * Manages checkpoints and state transfer (dqbft.md 5). `take` hashes and saves the state in slices.
- * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of the proof, and `settle` truncates
+ * `Checkpoints` collects shares into a proof, `Anchors` makes an anchor of the proof, and `afterEvent` truncates
  * the log. `Snapshots` serves saved states. When `TransferTrigger` finds this replica too far behind,
  * `StateTransfer` fetches a state.
  */
 export class Checkpointer {
-  readonly #options: CheckpointerOptions;
+  readonly #context: PartContext;
+  readonly #state: ExecutionState;
+  readonly #parts: CheckpointerParts;
   readonly #nodes: HotNodes;
   readonly #form: TreeForm;
   #pending: PendingCheckpoint | null = null;
   #isTimerSet = false;
   #isBusy = false;
+  #transfers = 0;
   /** The slot of the newest proof whose anchor this replica has asked for. */
   #askedSeq: SequenceNumber = 0;
   readonly #checkpoints: Checkpoints;
@@ -111,12 +89,16 @@ export class Checkpointer {
   /** The orderer's part of a restored state. `start` hands it to the orderer. */
   #restoredPart: Uint8Array | null = null;
 
-  constructor(options: CheckpointerOptions) {
-    const { self, faults, parameters, hash, port, jobs, timer, orderer, unheard, transit } = options;
-    this.#options = options;
-    this.#nodes = new HotNodes(hash, options.nodes);
-    this.#form = new TreeForm(this.#nodes, { ...options, rules: rulesOf(parameters) });
-    this.#base = new TransferBase({ hash, store: options.nodes, nodes: this.#nodes, form: this.#form });
+  constructor(context: PartContext, state: ExecutionState, parts: CheckpointerParts) {
+    const { self, faults, parameters, hash, port, jobs, transit } = context;
+    const { nodes: store, orderer } = parts;
+    const { unheard } = parts.silence;
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
+    this.#nodes = new HotNodes(hash, store);
+    this.#form = new TreeForm(this.#nodes, state);
+    this.#base = new TransferBase({ hash, store, nodes: this.#nodes, form: this.#form });
     this.#anchors = new Anchors(port, hash);
     const proven = (proof: CheckpointProof): void => this.#anchors.onProof(proof);
     const { orderWindow: window, checkpointPeriod: period } = parameters;
@@ -128,13 +110,13 @@ export class Checkpointer {
       self,
       n: faults.n,
       port,
-      timer,
+      timer: TRANSFER_TIMER,
       newest,
       transit,
       delay: parameters.pullDelay,
-      executed: () => orderer().executed,
+      executed: () => orderer.executed,
       abandon: ({ written }) => this.#base.onAbandoned(written),
-      isBehind: () => options.nodes.isBehind,
+      isBehind: () => store.isBehind,
       collect: (anchor, before) => this.#base.collect(anchor, before, this.#checkpoint.seq),
       install: (anchor, collected) => this.#install(anchor, collected),
     });
@@ -171,6 +153,11 @@ export class Checkpointer {
     return this.#transfer.progress;
   }
 
+  /** The number of states that were fetched and installed. */
+  get transfers(): number {
+    return this.#transfers;
+  }
+
   /** Whether a state transfer is running and has recently made progress. */
   get isFetching(): boolean {
     return this.#transfer.isMoving;
@@ -178,15 +165,15 @@ export class Checkpointer {
 
   /** Proves a key's value at the newest stable checkpoint; null if that state is no map, or is not here. */
   prove(key: Uint8Array): ProvenEntry | null {
-    const { service } = this.#options;
+    const { service, traits } = this.#state;
     const anchor = this.#anchors.newest;
     if (service.moveInto === undefined || anchor === null) return null;
-    return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), this.#options);
+    return proveEntry(key, anchor, this.#snapshots.at(anchor.seq), { hash: this.#context.hash, traits });
   }
 
   /** Whether `bytes` of queued commands must wait, because the disk is behind with writing the state. */
   holds(bytes: number): boolean {
-    return bytes > SMALL_QUEUE_BYTES && this.#options.nodes.isBehind;
+    return bytes > SMALL_QUEUE_BYTES && this.#parts.nodes.isBehind;
   }
 
   /**
@@ -195,7 +182,7 @@ export class Checkpointer {
    */
   get behind(): boolean {
     if (this.#trigger.isReplayPaused) return true;
-    return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#options.orderer().executed;
+    return Math.max(this.#checkpoints.settled, this.#anchors.stable) > this.#parts.orderer.executed;
   }
 
   /** Whether a local checkpoint is not stable yet. */
@@ -213,7 +200,7 @@ export class Checkpointer {
     return true;
   }
 
-  /** Whether {@link settle} has work to do even after an event of the orderer that executes nothing. */
+  /** Whether {@link afterEvent} has work to do even after an event of the orderer that executes nothing. */
   get isBusy(): boolean {
     return this.#isBusy;
   }
@@ -222,19 +209,9 @@ export class Checkpointer {
   take(seq: SequenceNumber, part: Uint8Array): void {
     this.#isBusy = true;
     this.#hashSlice(Number.POSITIVE_INFINITY); // Finishes the previous checkpoint, if it is pending.
-    this.#options.history?.onCheckpoint(seq, part);
+    this.#context.history?.onCheckpoint(seq, part);
     this.#form.forget(this.#base.takeOrphanIds());
     this.#pending = { seq, part, taking: this.#form.take(part) };
-    this.#hashSlice(SLICE_BYTES);
-  }
-
-  /**
-   * Does the next slice of the pending checkpoint, and of the answers to peers. Called when `takingTimer`
-   * expires.
-   */
-  proceed(): void {
-    this.#isTimerSet = false;
-    this.#snapshots.proceed();
     this.#hashSlice(SLICE_BYTES);
   }
 
@@ -282,38 +259,40 @@ export class Checkpointer {
     if (this.#anchors.onAnchor(anchor)) this.#trigger.onOutrun(anchor);
   }
 
-  /** Called when the timer of the state transfer expires. */
-  tick(): void {
-    this.#transfer.tick();
-  }
-
-  /** Resends the shares of checkpoints that are not stable yet. */
-  help(): void {
-    this.#checkpoints.tick();
-  }
-
-  /** Called once per status period, to do the periodic work of serving and fetching states. */
-  renew(): void {
-    this.#trigger.tick(this.#options.orderer().executed, this.#anchors.newest);
-    this.#snapshots.tick();
-    this.#transfer.renew();
+  /** Does the work for which a timer of the replica has expired. */
+  onTimer(timer: TimerId): void {
+    switch (timer) {
+      case TRANSFER_TIMER:
+        return this.#transfer.tick();
+      case HELP_TIMER:
+        return this.#checkpoints.tick();
+      case TAKING_TIMER:
+        this.#isTimerSet = false;
+        this.#snapshots.proceed();
+        return this.#hashSlice(SLICE_BYTES);
+      case STATUS_TIMER:
+        this.#trigger.tick(this.#parts.orderer.executed, this.#anchors.newest);
+        this.#snapshots.tick();
+        return this.#transfer.renew();
+    }
   }
 
   /**
-   * Runs after events, outside any call of an instance: continues hashing, truncates the log below stable
-   * checkpoints, and starts a state transfer if one is needed.
+   * Runs outside any call of an instance: continues hashing, truncates the log below stable checkpoints, and starts a
+   * state transfer if one is needed.
    */
-  settle(): void {
-    const { orderer, transit } = this.#options;
+  afterEvent(): void {
+    const { transit, parameters } = this.#context;
+    const { orderer, proofs } = this.#parts;
     this.#nodes.check();
     this.#nodes.reuseEvicted();
     if (this.#pending === null) this.#form.writeEarly(EARLY_WRITE_BYTES);
     else this.#hashSlice(SLICE_BYTES);
     for (let coverage = this.#anchors.takeCoverage(); coverage; coverage = this.#anchors.takeCoverage()) {
-      this.#retireLog(orderer().stabilise(coverage.anchor, coverage.part));
-      this.#options.covered(coverage.seq);
+      this.#retireLog(orderer.stabilise(coverage.anchor, coverage.part));
+      proofs.retire(this.#state.epoch.slotsBefore + coverage.seq, parameters.checkpointPeriod);
     }
-    const { executed } = orderer();
+    const { executed } = orderer;
     const isBehind = this.#anchors.stable > executed;
     this.#isBusy = isBehind || this.#pending !== null || this.#form.isWritingEarly;
     if (isBehind && this.#trigger.isUrgent(executed, this.#anchors.newest)) this.#transfer.start();
@@ -331,7 +310,7 @@ export class Checkpointer {
     const { stable } = this.#anchors;
     if (proven <= Math.max(stable, this.#askedSeq)) return;
     this.#askedSeq = proven;
-    this.#options.port.broadcast(new FetchAnchor({ stable }));
+    this.#context.port.broadcast(new FetchAnchor({ stable }));
   }
 
   #weighReplay(executed: SequenceNumber): void {
@@ -345,20 +324,21 @@ export class Checkpointer {
     const taken = taking.advance(bytes);
     if (taken === null) return this.#setTimer();
     this.#pending = null;
-    this.#options.history?.onRoot(seq, taken.root);
+    this.#context.history?.onRoot(seq, taken.root);
     this.#save(seq, taken, this.#isFinal(seq));
     this.#checkpoints.onTaken(seq, taken.root);
     this.#anchors.onTaken(seq, { part, ...taken.opening }, this.#checkpoints.proof);
   }
 
   #isFinal(seq: SequenceNumber): boolean {
-    return seq >= this.#options.finalSeq();
+    const { finalSlot, slotsBefore } = this.#state.epoch;
+    return finalSlot !== null && slotsBefore + seq >= finalSlot;
   }
 
   #setTimer(): void {
     if (this.#isTimerSet) return;
     this.#isTimerSet = true;
-    this.#options.port.setTimer(this.#options.takingTimer, SLICE_DELAY);
+    this.#context.port.setTimer(TAKING_TIMER, SLICE_DELAY);
   }
 
   #save(seq: SequenceNumber, { root, saved, snapshot }: TakenState, first = false): void {
@@ -367,11 +347,14 @@ export class Checkpointer {
     this.#checkpoint = { seq, root };
     const loose = [...this.#transfer.written];
     const nodes = loose.length > 0 && saved.nodes !== undefined && { nodes: { ...saved.nodes, loose } };
-    this.#options.push({ type: "save-checkpoint", checkpoint: { seq, ...saved, ...nodes, kept, first } });
+    this.#context.outbox.push({
+      type: "save-checkpoint",
+      checkpoint: { seq, ...saved, ...nodes, kept, first },
+    });
   }
 
   #onAnchor(from: ReplicaId, anchor: Anchor): void {
-    if (!this.#anchors.onAnchor(anchor)) return this.#options.port.report(from, Misbehaviour.BadCertificate);
+    if (!this.#anchors.onAnchor(anchor)) return this.#context.port.report(from, Misbehaviour.BadCertificate);
     this.#checkpoints.onCheckpointProof(anchor.proof);
   }
 
@@ -385,16 +368,17 @@ export class Checkpointer {
     this.#pending = null;
     const taken = this.#form.install(anchor, collected);
     invariant(taken.root === proof.root, `the state installed at slot ${seq} is not the certified one`);
-    this.#options.history?.onInstalled(seq);
+    this.#context.history?.onInstalled(seq);
     this.#save(seq, taken, true);
     this.#trigger.onInstalled();
-    this.#options.installed(seq);
+    this.#transfers += 1;
+    this.#parts.upcalls.installed(this.#state.epoch.slotsBefore + seq);
     this.#anchors.onTaken(seq, { part, ...taken.opening }, proof);
-    this.#retireLog(this.#options.orderer().stabilise(anchor, null));
+    this.#retireLog(this.#parts.orderer.stabilise(anchor, null));
     this.#checkpoints.onInstalled(proof);
   }
 
   #retireLog(watermarks: readonly Watermark[]): void {
-    if (watermarks.length > 0) this.#options.push({ type: "retire", watermarks });
+    if (watermarks.length > 0) this.#context.outbox.push({ type: "retire", watermarks });
   }
 }

@@ -1,17 +1,13 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
 import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
-import type { Parameters } from "../../parameters.ts";
 import { type ClockReading, DISK_ROUND, encodeReading } from "../../wire/peers/clock-reading.ts";
-import type { Hash } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { TIME_TIMER } from "../base/root-timers.ts";
 import { signHostRequest } from "../base/sign-host-request.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
 import type { AgreedTime } from "../execution/time/agreed-time.ts";
 import type { CountedReading } from "../execution/time/agreement.ts";
 import { type ClockMark, LocalClock, withinRange } from "../execution/time/local-clock.ts";
 import type { Rounds } from "../execution/time/rounds.ts";
-import type { AttachmentTable } from "../state/attachments/attachment-table.ts";
-import type { StateQuota } from "../state/quota/state-quota.ts";
 import { ClockWitness } from "./clock-witness.ts";
 import { DiskReporter } from "./disk-reporter.ts";
 import { type ReadingRoutes, routeReading } from "./reading-routes.ts";
@@ -60,22 +56,9 @@ export interface ClockOptions {
   readonly onClocksDisagree?: ((readings: ReadonlyMap<ReplicaId, number>) => void) | undefined;
 }
 
-export interface ClockReaderOptions extends ClockOptions, ReadingRoutes {
-  readonly hostKeys?: readonly Digest[] | undefined;
-  readonly parameters: Pick<Parameters, "statusPeriod" | "suspicionDelay">;
-  readonly hash: Hash;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  readonly time: AgreedTime;
-  readonly rounds: Rounds;
-  readonly unfinished: { readonly isPending: boolean };
-  readonly attachments: AttachmentTable;
-  readonly quota: StateQuota;
-  readonly epoch: { readonly number: number };
-  /** Whether this replica is catching up with its peers. It then submits no readings. */
-  readonly isBehind: () => boolean;
+interface ClockReaderParts extends ReadingRoutes {
+  /** While this replica is behind its peers, it submits no readings. */
+  readonly checkpointer: { readonly behind: boolean };
 }
 
 /** The agreed time as one replica sees it, for operators. */
@@ -105,9 +88,11 @@ export interface TimeStatus {
  */
 export class ClockReader {
   readonly witness: ClockWitness;
-  readonly #options: ClockReaderOptions;
-  /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
+  readonly #context: PartContext & ClockOptions;
+  readonly #state: ExecutionState;
+  readonly #parts: ClockReaderParts;
   readonly #time: AgreedTime;
+  readonly #rounds: Rounds;
   readonly #clock: LocalClock | null;
   readonly #pace = new StepPace();
   readonly #disk: DiskReporter | undefined;
@@ -138,20 +123,23 @@ export class ClockReader {
   /** The lease time's pauses at the last tick. Those from before the first tick are not reported. */
   #pausedMillis = Number.POSITIVE_INFINITY;
 
-  constructor(options: ClockReaderOptions) {
-    this.#options = options;
-    this.#time = options.time;
-    this.witness = new ClockWitness(options, () => this.#readForBatch());
-    const host = options.hostKeys?.[options.self];
-    this.#disk = host !== undefined ? new DiskReporter(options.quota, host) : undefined;
+  constructor(context: PartContext & ClockOptions, state: ExecutionState, parts: ClockReaderParts) {
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
+    this.#time = state.time;
+    this.#rounds = state.executor.rounds;
+    this.witness = new ClockWitness(context, state.time, () => this.#readForBatch());
+    const host = context.hostKeys?.[context.self];
+    this.#disk = host !== undefined ? new DiskReporter(state.quota, host) : undefined;
     // A new epoch may begin with background work, which should not wait for the first status period.
-    if (options.rounds.hasPacedTasks) this.#seenChanges = -1;
-    this.#clock = options.clock === undefined ? null : new LocalClock(options.clock, options.monotonicClock);
+    if (this.#rounds.hasPacedTasks) this.#seenChanges = -1;
+    this.#clock = context.clock === undefined ? null : new LocalClock(context.clock, context.monotonicClock);
   }
 
   get status(): TimeStatus {
-    const { now: agreed, deferred, scheduled, round, leaseTime } = this.#options.time;
-    const clocksDisagree = this.#disagreedRound === round && this.#options.rounds.isAwaited;
+    const { now: agreed, deferred, scheduled, round, leaseTime } = this.#time;
+    const clocksDisagree = this.#disagreedRound === round && this.#rounds.isAwaited;
     const aheadMillis = this.#aheadMillis;
     const jumpMillis = this.#jumpMillis;
     const extension = leaseTime && { leaseExtensionMillis: leaseTime.pausedMillis };
@@ -172,10 +160,12 @@ export class ClockReader {
    */
   renew(): void {
     this.witness.renew();
-    const { diskRoom, isBehind } = this.#options;
+    const { diskRoom } = this.#context;
+    const { checkpointer } = this.#parts;
     // A report on the disk would end the peers' wait for a report of attachments that the primary withholds.
     const room = this.#stillOverdue().length > 0 ? null : (diskRoom?.() ?? null);
-    const report = room !== null && this.#time.isAvailable && !isBehind() ? this.#disk?.tick(room) : null;
+    const report =
+      room !== null && this.#time.isAvailable && !checkpointer.behind ? this.#disk?.tick(room) : null;
     if (report) this.#submit({ round: DISK_ROUND, clock: report.capacity }, report.repeats);
     this.tick();
   }
@@ -185,7 +175,7 @@ export class ClockReader {
     this.#overdue = repeats > 0 ? held : [];
     // The report's later timestamp would end the peers' wait for a reading that the primary withholds.
     const { round, readings } = this.#time;
-    if (this.#round === round && this.#readingCount > 1 && !readings.has(this.#options.self)) return;
+    if (this.#round === round && this.#readingCount > 1 && !readings.has(this.#context.self)) return;
     this.#submit({ round: DISK_ROUND, clock: 0, held }, repeats);
   }
 
@@ -199,14 +189,15 @@ export class ClockReader {
    * in every status period, because an operator can set the machine's clock at any moment.
    */
   tick(): void {
-    const { time, rounds, isBehind } = this.#options;
+    const time = this.#time;
+    const rounds = this.#rounds;
     const clock = this.#clock;
     this.#seenChanges = time.changes;
     if (clock === null || !time.isAvailable) return;
     this.#learnFromRound(clock);
     this.#sample(clock);
     if (!rounds.isAwaited) this.#forgetReadings();
-    if (!rounds.isAwaited || !clock.isUsable || isBehind()) return this.#cancelTimer();
+    if (!rounds.isAwaited || !clock.isUsable || this.#parts.checkpointer.behind) return this.#cancelTimer();
     const { now } = clock;
     const wait = Math.min(
       rounds.millisUntilWanted({ clock: now, offset: this.#offset ?? time.elapsed.offset }),
@@ -253,7 +244,8 @@ export class ClockReader {
   }
 
   #sample(clock: LocalClock): void {
-    const { time, onTimeStatus } = this.#options;
+    const { onTimeStatus } = this.#context;
+    const { time } = this.#state;
     const step = clock.sample(time.now);
     if (step !== 0) this.#offset = (this.#offset ?? time.elapsed.offset) + step;
     const ahead = time.now - clock.now;
@@ -265,9 +257,9 @@ export class ClockReader {
     if (hasChanged) onTimeStatus?.(this.status);
     const pausedMillis = time.leaseTime?.pausedMillis ?? 0;
     if (pausedMillis > this.#pausedMillis)
-      this.#options.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
+      this.#context.onLeasesExtended?.(pausedMillis - this.#pausedMillis);
     // The pause for the steps of a command is no outage.
-    this.#pausedMillis = this.#options.unfinished.isPending ? Number.POSITIVE_INFINITY : pausedMillis;
+    this.#pausedMillis = this.#state.unfinished.isPending ? Number.POSITIVE_INFINITY : pausedMillis;
   }
 
   /**
@@ -286,7 +278,7 @@ export class ClockReader {
 
   /** Milliseconds between two readings. Doubles with each reading of a round. */
   get #readingInterval(): number {
-    const periodMax = (SUSPICION_DELAYS * this.#options.parameters.suspicionDelay) / 1_000;
+    const periodMax = (SUSPICION_DELAYS * this.#context.parameters.suspicionDelay) / 1_000;
     let period = FIRST_PERIOD_MILLIS;
     for (let count = 1; count < this.#readingCount && period < periodMax; count += 1) period *= 2;
     return period;
@@ -297,7 +289,8 @@ export class ClockReader {
    * others'.
    */
   #isRepeatUseful(): boolean {
-    const { self, time } = this.#options;
+    const { self } = this.#context;
+    const { time } = this.#state;
     return !time.readings.has(self) || time.readings.size >= time.readingsNeeded;
   }
 
@@ -309,7 +302,7 @@ export class ClockReader {
   }
 
   #stillOverdue(): readonly Digest[] {
-    const { attachments } = this.#options;
+    const { attachments } = this.#state;
     this.#overdue = this.#overdue.filter((id) => {
       const record = attachments.get(id);
       return record !== undefined && attachments.awaitsReport(record);
@@ -318,16 +311,17 @@ export class ClockReader {
   }
 
   #submit(reading: ClockReading, repeats: number): void {
-    const { self, hostKeys, time, epoch } = this.#options;
+    const { self, hostKeys } = this.#context;
+    const { time, epoch } = this.#state;
     const client = hostKeys?.[self];
     if (client === undefined) return;
     const floor = epoch.number * TIMESTAMPS_PER_EPOCH;
     this.#timestamp = Math.min(Math.max(this.#timestamp, time.lastReading(client), floor) + 1, COUNTER_MAX);
     const operations = [encodeReading(reading)];
     const fields = { client, timestamp: this.#timestamp, operations };
-    signHostRequest(this.#options, fields, (request) => {
+    signHostRequest(this.#context, fields, (request) => {
       request.valid = true;
-      routeReading(this.#options, request, repeats);
+      routeReading(this.#context, this.#parts, request, repeats);
     });
   }
 
@@ -343,7 +337,8 @@ export class ClockReader {
   }
 
   #noteDisagreement(): void {
-    const { time, onClocksDisagree } = this.#options;
+    const { onClocksDisagree } = this.#context;
+    const { time } = this.#state;
     if (time.readings.size < time.readingsNeeded || this.#disagreedRound === time.round) return;
     if (this.#offsetsDifferedRound === time.round) return;
     this.#disagreedRound = time.round;
@@ -355,14 +350,14 @@ export class ClockReader {
    * period.
    */
   #setTimer(millis: number): void {
-    const { port, parameters } = this.#options;
+    const { port, parameters } = this.#context;
     if (millis * 1_000 > parameters.statusPeriod) return this.#cancelTimer();
     this.#isTimerSet = true;
     port.setTimer(TIME_TIMER, millis * 1_000);
   }
 
   #cancelTimer(): void {
-    if (this.#isTimerSet) this.#options.port.cancelTimer(TIME_TIMER);
+    if (this.#isTimerSet) this.#context.port.cancelTimer(TIME_TIMER);
     this.#isTimerSet = false;
   }
 }

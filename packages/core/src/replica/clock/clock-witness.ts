@@ -1,9 +1,7 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/clients/request.ts";
 import { batchReadingFields, ClockAnswer, type ClockAsk } from "../../wire/peers/batch-reading.ts";
-import type { Hash } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { signHostRequest } from "../base/sign-host-request.ts";
 import type { AgreedTime } from "../execution/time/agreed-time.ts";
 import type { CountedReading } from "../execution/time/agreement.ts";
@@ -12,31 +10,25 @@ import { withinRange } from "../execution/time/local-clock.ts";
 /** The most readings that one peer gets in a status period. */
 export const ANSWERS_MAX = 2_048;
 
-interface ClockWitnessOptions {
-  readonly self: ReplicaId;
-  readonly hash: Hash;
-  readonly port: Port;
-  readonly jobs: Jobs;
-  readonly time: AgreedTime;
-}
-
 /** Signs readings of this replica's clock for batches (docs/design.md#the-agreed-time). */
 export class ClockWitness {
-  readonly #options: ClockWitnessOptions;
+  readonly #context: PartContext;
+  readonly #time: AgreedTime;
   readonly #read: () => CountedReading | null;
   readonly #answers = new Map<ReplicaId, number>();
 
   /** `read` returns null while the replica does not believe its clock. */
-  constructor(options: ClockWitnessOptions, read: () => CountedReading | null) {
-    this.#options = options;
+  constructor(context: PartContext, time: AgreedTime, read: () => CountedReading | null) {
+    this.#context = context;
+    this.#time = time;
     this.#read = read;
   }
 
   /** Calls back with a signed reading, or with null if there is none. */
   sign(subject: Digest, then: (reading: Request | null) => void): void {
-    const { self, time } = this.#options;
+    const time = this.#time;
     const { hostKeys, epoch } = time.batchRule;
-    const host = hostKeys[self];
+    const host = hostKeys[this.#context.self];
     const shown = time.isAvailable ? this.#read() : null;
     if (host === undefined || shown === null) return then(null);
     const { clock, offset } = shown;
@@ -45,7 +37,7 @@ export class ClockWitness {
       request.valid = true;
       then(request);
     };
-    signHostRequest(this.#options, fields, onSigned, () => then(null));
+    signHostRequest(this.#context, fields, onSigned, () => then(null));
   }
 
   onAsk(from: ReplicaId, { subject }: ClockAsk): void {
@@ -53,7 +45,7 @@ export class ClockWitness {
     if (count === ANSWERS_MAX) return;
 
     this.#answers.set(from, count + 1);
-    this.sign(subject, (reading) => reading && this.#options.port.send(from, new ClockAnswer({ reading })));
+    this.sign(subject, (reading) => reading && this.#context.port.send(from, new ClockAnswer({ reading })));
   }
 
   /** Begins a status period. */

@@ -1,17 +1,12 @@
-import type { Port } from "../../effects/port.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
-import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
+import { peersOf } from "../../kernel/ids.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
 import type { Request } from "../../wire/clients/request.ts";
 import { Forward } from "../../wire/peers/forward.ts";
+import type { PartContext } from "../base/part-context.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
 
 /** The parts of a replica that are needed to get a reading of its clock proposed. */
 export interface ReadingRoutes {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  /** The outlet for effects: asks the driver to send messages. */
-  readonly port: Pick<Port, "send" | "broadcast">;
   readonly orderer: Pick<Orderer, "routing">;
   readonly handler: Pick<RequestHandler, "hosts" | "coordinatorOf">;
 }
@@ -20,8 +15,12 @@ export interface ReadingRoutes {
  * Passes a reading of this replica's clock to a replica that can propose it. `repeats` is the number of this
  * replica's earlier readings in the round.
  */
-export function routeReading(routes: ReadingRoutes, request: Request, repeats: number): void {
-  const { self, faults, port, orderer, handler } = routes;
+export function routeReading(
+  { self, faults, port }: PartContext,
+  { orderer, handler }: ReadingRoutes,
+  request: Request,
+  repeats: number,
+): void {
   const { partitioned, away } = orderer.routing;
   const mayHold = !partitioned || !away.includes(self);
   if (mayHold) handler.hosts.onReading(request);

@@ -6,6 +6,7 @@ import { Port } from "../../effects/port.ts";
 import { FaultModel } from "../../kernel/fault-model.ts";
 import { type Digest, ROOT } from "../../kernel/ids.ts";
 import { HandoverShare } from "../../wire/members/handover.ts";
+import type { PartContext } from "../base/part-context.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { EpochEnd } from "./epoch-end.ts";
 
@@ -17,20 +18,21 @@ class Stage {
   readonly effects: Effect[] = [];
   readonly news: EpochNews[] = [];
   finalState: Digest | null = STATE;
-  awaitsProofs = false;
+  readonly proofs = { waiting: false };
   readonly #port = new Port({ push: (effect) => void this.effects.push(effect) }, ROOT);
   readonly #jobs = new Jobs(this.#port);
-  readonly end = new EpochEnd({
-    self: 0,
-    faults: FaultModel.byzantine(4, 0),
-    port: this.#port,
-    jobs: this.#jobs,
-    hash: (bytes) => hash("sha256", bytes, "binary"),
-    epoch: { finalSlot: 9, hasEnded: true, pending: { digest: "c".repeat(32) } } as EpochState,
-    finalState: () => this.finalState,
-    awaitsProofs: () => this.awaitsProofs,
-    tell: (news) => void this.news.push(news),
-  });
+  readonly end = new EpochEnd(
+    {
+      self: 0,
+      faults: FaultModel.byzantine(4, 0),
+      port: this.#port,
+      jobs: this.#jobs,
+      hash: (bytes) => hash("sha256", bytes, "binary"),
+      outbox: { push: (effect) => void (effect.type === "epoch" && this.news.push(effect.news)) },
+    } as PartContext,
+    { finalSlot: 9, hasEnded: true, pending: { digest: "c".repeat(32) } } as EpochState,
+    { checkpointer: this, proofs: this.proofs },
+  );
 
   get types(): string[] {
     return this.effects.map(({ type }) => type);
@@ -66,7 +68,7 @@ test("a member signs once its final state is saved, and its share leaves behind 
 
 test("a member waits for missing proofs of execution, but only until the timer expires", () => {
   const stage = new Stage();
-  stage.awaitsProofs = true;
+  stage.proofs.waiting = true;
   stage.end.poll();
   expect(stage.types).toEqual([]);
   stage.end.stopWaiting();

@@ -1,30 +1,16 @@
-import type { EpochNews } from "../../effects/effects.ts";
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
 import { ShareCollection } from "../../effects/share-collection.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
-import type { Digest, ReplicaId } from "../../kernel/ids.ts";
+import type { ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { HandoverClaim } from "../../wire/claim.ts";
 import { type Handover, HandoverShare, handoverClaim } from "../../wire/members/handover.ts";
-import type { Hash } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
+import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 
-export interface EpochEndOptions {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  readonly hash: Hash;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  readonly epoch: EpochState;
-  /** The digest of the tree, once a checkpoint at or after the end has been saved; null before. */
-  readonly finalState: () => Digest | null;
-  /** Whether an executed entry has no proof yet. */
-  readonly awaitsProofs: () => boolean;
-  /** Passes news about the end of the epoch to the driver. */
-  readonly tell: (news: EpochNews) => void;
+export interface EpochEndParts {
+  readonly checkpointer: Pick<Checkpointer, "finalState">;
+  /** `waiting` while an executed entry has no proof. */
+  readonly proofs: { readonly waiting: boolean };
 }
 
 /** The handover that this replica signs. */
@@ -40,14 +26,18 @@ interface Draft {
  * the state.
  */
 export class EpochEnd {
-  readonly #options: EpochEndOptions;
+  readonly #context: PartContext;
+  readonly #epoch: EpochState;
+  readonly #parts: EpochEndParts;
   readonly #shares = new ShareCollection();
   #draft: Draft | null = null;
   #hasWaitedForProofs = false;
   #isCertified = false;
 
-  constructor(options: EpochEndOptions) {
-    this.#options = options;
+  constructor(context: PartContext, epoch: EpochState, parts: EpochEndParts) {
+    this.#context = context;
+    this.#epoch = epoch;
+    this.#parts = parts;
   }
 
   /**
@@ -55,10 +45,12 @@ export class EpochEnd {
    * proofs.
    */
   poll(): void {
-    const { self, epoch, hash, port, jobs, finalState, awaitsProofs } = this.#options;
+    const { self, hash, port, jobs } = this.#context;
+    const { checkpointer, proofs } = this.#parts;
+    const epoch = this.#epoch;
     if (epoch.finalSlot === null || this.#draft !== null) return;
-    const state = finalState();
-    if (state === null || (awaitsProofs() && !this.#hasWaitedForProofs)) return;
+    const state = checkpointer.finalState;
+    if (state === null || (proofs.waiting && !this.#hasWaitedForProofs)) return;
 
     const { change, digest, approvals } = present(epoch.pending, "the change that has ended the epoch");
     const handover = { slot: epoch.finalSlot, state, approved: { change, digest, approvals } };
@@ -78,13 +70,13 @@ export class EpochEnd {
    * makes those proofs again for clients that repeat their requests.
    */
   stopWaiting(): void {
-    this.#hasWaitedForProofs = this.#options.epoch.hasEnded;
+    this.#hasWaitedForProofs = this.#epoch.hasEnded;
   }
 
   /** Repeats this replica's share: in every status period, and when a peer reconnects. */
   announce(): void {
     const own = this.#draft?.own ?? null;
-    if (own !== null) this.#options.port.broadcast(own);
+    if (own !== null) this.#context.port.broadcast(own);
   }
 
   onShare(from: ReplicaId, { subject, share }: HandoverShare): void {
@@ -93,7 +85,7 @@ export class EpochEnd {
   }
 
   #combine(): void {
-    const { faults, jobs, tell } = this.#options;
+    const { faults, jobs, outbox } = this.#context;
     const draft = this.#draft;
     if (draft === null || draft.own === null || this.#isCertified) return;
     const supporting = this.#shares.acquire(draft.claim.subject, faults.oneCorrect);
@@ -102,7 +94,7 @@ export class EpochEnd {
     jobs.combineFrom(this.#shares, draft.claim, supporting, (aggregate) => {
       if (aggregate === null) return this.#combine();
       this.#isCertified = true;
-      tell({ type: "handover", handover: { ...draft.handover, aggregate } });
+      outbox.push({ type: "epoch", news: { type: "handover", handover: { ...draft.handover, aggregate } } });
     });
   }
 }

@@ -7,18 +7,21 @@ import type { Anchor } from "../../wire/peers/anchor.ts";
 import { Forward } from "../../wire/peers/forward.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { FetchNodes } from "../../wire/peers/state-transfer.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { signHostRequest } from "../base/sign-host-request.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
-import type { PendingChange } from "../state/members/epoch-state.ts";
-import { EpochEnd, type EpochEndOptions } from "./epoch-end.ts";
+import type { EpochState, PendingChange } from "../state/members/epoch-state.ts";
+import { EpochEnd, type EpochEndParts } from "./epoch-end.ts";
 
 const NO_CHANGE: Digest = "\0".repeat(DIGEST_BYTES);
 
-export interface EpochsOptions extends Omit<EpochEndOptions, "finalState"> {
-  readonly hostKeys?: readonly Digest[] | undefined;
+interface EpochsContext extends PartContext {
   /** The number of members that have left with the previous epoch. Their ids follow those of the members. */
   readonly leavers?: number | undefined;
+}
+
+interface EpochsParts extends EpochEndParts {
   readonly checkpointer: Checkpointer;
   readonly handler: Pick<RequestHandler, "hosts">;
 }
@@ -45,9 +48,9 @@ export interface EpochStatus {
  * change adds may fetch the state. A former member gets no state.
  */
 export class Epochs {
-  readonly #options: EpochsOptions;
-  /** Read after every event. Spread options have a shape of their own in each replica of a simulation. */
-  readonly #epoch: EpochsOptions["epoch"];
+  readonly #context: EpochsContext;
+  readonly #state: { readonly epoch: EpochState };
+  readonly #parts: EpochsParts;
   readonly #end: EpochEnd;
   /** The digest of the pending change that was last reported to the driver. */
   #reportedChange: Digest | null = null;
@@ -58,14 +61,15 @@ export class Epochs {
    */
   #anchorForLeavers: Anchor | null = null;
 
-  constructor(options: EpochsOptions) {
-    this.#options = options;
-    this.#epoch = options.epoch;
-    this.#end = new EpochEnd({ ...options, finalState: () => options.checkpointer.finalState });
+  constructor(context: EpochsContext, state: { readonly epoch: EpochState }, parts: EpochsParts) {
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
+    this.#end = new EpochEnd(context, state.epoch, parts);
   }
 
   get status(): EpochStatus {
-    const { number, slotsBefore, serial, pending, finalSlot } = this.#options.epoch;
+    const { number, slotsBefore, serial, pending, finalSlot } = this.#state.epoch;
     return { number, slotsBefore, serial, pending, finalSlot };
   }
 
@@ -84,7 +88,7 @@ export class Epochs {
    * requests.
    */
   admits(from: ReplicaId, message: Message): boolean {
-    if (from < this.#options.faults.n || message instanceof FetchAnchor || message instanceof FetchNodes)
+    if (from < this.#context.faults.n || message instanceof FetchAnchor || message instanceof FetchNodes)
       return true;
     return message instanceof Forward && !this.#hasLeft(from);
   }
@@ -92,7 +96,7 @@ export class Epochs {
   /** Handles a message about epochs, and any message of a guest. Returns false for other messages. */
   receive(from: ReplicaId, message: Message): boolean {
     if (message instanceof FetchAnchor) this.#sendAnchor(from, message);
-    else if (from >= this.#options.faults.n) this.#onGuestMessage(from, message);
+    else if (from >= this.#context.faults.n) this.#onGuestMessage(from, message);
     else if (message instanceof HandoverShare) this.#end.onShare(from, message);
     else return false;
     return true;
@@ -102,11 +106,11 @@ export class Epochs {
    * Called after events. Reports a new pending change to the driver, and signs the handover when that is due.
    */
   poll(): void {
-    const epoch = this.#epoch;
+    const { epoch } = this.#state;
     const pending = epoch.pending?.digest ?? null;
     if (pending !== this.#reportedChange) {
       this.#reportedChange = pending;
-      this.#options.tell({ type: "change", pending: epoch.pending });
+      this.#context.outbox.push({ type: "epoch", news: { type: "change", pending: epoch.pending } });
     }
     if (epoch.finalSlot !== null) this.#end.poll();
   }
@@ -125,45 +129,49 @@ export class Epochs {
    */
   renew(): void {
     if (this.#readyRequest !== null) this.#send(this.#readyRequest);
-    if (this.#options.epoch.isOpening) this.#requestFirstSlot();
+    if (this.#state.epoch.isOpening) this.#requestFirstSlot();
   }
 
   /**
    * Makes an idle epoch order its first slot. Members that have left wait for the checkpoint after that slot.
    */
   #requestFirstSlot(): void {
-    const { self, hostKeys, epoch } = this.#options;
+    const { self, hostKeys } = this.#context;
+    const { epoch } = this.#state;
     const hostKey = hostKeys?.[self];
     if (hostKey === undefined) return;
     const fields = readyFields(hostKey, { epoch: epoch.number, serial: 0, change: NO_CHANGE });
-    signHostRequest(this.#options, fields, (request) => {
+    signHostRequest(this.#context, fields, (request) => {
       request.valid = true;
       this.#send(request);
     });
   }
 
   #send(request: Request): void {
-    const { epoch, port, handler } = this.#options;
+    const { port } = this.#context;
+    const { epoch } = this.#state;
+    const { handler } = this.#parts;
     if (!epoch.awaits(request)) return;
     handler.hosts.onReady(request);
     port.broadcast(new Forward(request));
   }
 
   #hasLeft(peer: ReplicaId): boolean {
-    const { faults, leavers = 0 } = this.#options;
+    const { faults, leavers = 0 } = this.#context;
     return peer >= faults.n && peer < faults.n + leavers;
   }
 
   /** A former member exits when it sees any stable checkpoint of this epoch, however long it was down. */
   #sendAnchor(to: ReplicaId, { stable }: FetchAnchor): void {
-    const { newest } = this.#options.checkpointer.anchors;
+    const { newest } = this.#parts.checkpointer.anchors;
     this.#anchorForLeavers ??= newest;
     const anchor = this.#hasLeft(to) ? this.#anchorForLeavers : newest;
-    if (anchor !== null && anchor.seq > stable) this.#options.port.send(to, anchor);
+    if (anchor !== null && anchor.seq > stable) this.#context.port.send(to, anchor);
   }
 
   #onGuestMessage(from: ReplicaId, message: Message): void {
-    const { port, checkpointer, handler } = this.#options;
+    const { port } = this.#context;
+    const { checkpointer, handler } = this.#parts;
     if (this.#hasLeft(from)) port.report(from, Misbehaviour.NotForUs);
     else if (message instanceof FetchNodes) checkpointer.receive(from, message);
     else if (message instanceof Forward && message.request.valid === true)

@@ -1,46 +1,38 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
-import type { ReplicaId } from "../../kernel/ids.ts";
 import { Admission, encodeAdmission } from "../../wire/members/admission.ts";
 import { Forward } from "../../wire/peers/forward.ts";
-import type { Hash } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { signHostRequest } from "../base/sign-host-request.ts";
-import type { ClientTable } from "../state/clients/client-table.ts";
-import type { Identities, Membership } from "../state/members/membership.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { Identities } from "../state/members/membership.ts";
 
-export interface ReadmissionOptions {
-  readonly self: ReplicaId;
-  readonly hash: Hash;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  readonly clients: ClientTable;
-  readonly members: Membership;
-  readonly identities: Identities | null;
+interface ReadmissionContext extends PartContext {
+  readonly identities?: Identities | undefined;
 }
 
 /** Requests readmission for a replica whose trusted subsystem has a new identity (hybster.md 10.1). */
 export class Readmission {
-  readonly #options: ReadmissionOptions;
+  readonly #context: ReadmissionContext;
+  readonly #state: ExecutionState;
 
-  constructor(options: ReadmissionOptions) {
-    this.#options = options;
+  constructor(context: ReadmissionContext, state: ExecutionState) {
+    this.#context = context;
+    this.#state = state;
   }
 
   /** Broadcasts the readmission request once per status period, until the request has executed. */
-  tick(): void {
-    const { self, identities, members, clients } = this.#options;
+  renew(): void {
+    const { self, identities } = this.#context;
+    const { members, clients } = this.#state;
     const host = identities?.genesis[self]?.hostKey;
-    if (identities === null || host === undefined || members.ownSince <= members.configuration) return;
+    if (identities === undefined || host === undefined || members.ownSince <= members.configuration) return;
     const admission = new Admission(self, members.epochOf(self), identities.own, identities.approved);
     const fields = {
       client: host,
       timestamp: clients.last(host) + 1,
       operations: [encodeAdmission(admission)],
     };
-    signHostRequest(this.#options, fields, (request) => {
-      this.#options.port.broadcast(new Forward(request));
+    signHostRequest(this.#context, fields, (request) => {
+      this.#context.port.broadcast(new Forward(request));
     });
   }
 }

@@ -1,12 +1,8 @@
 import type { SequenceNumber } from "../../kernel/ids.ts";
-import type { BatchObserver, Delivery } from "../../ordering/orderer.ts";
+import type { BatchObserver } from "../../ordering/orderer.ts";
 import type { HistoryObserver } from "../base/history-observer.ts";
+import { fromGenesis } from "../base/order-position.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
-
-/** An ordering's delivery, with its slot counted from the genesis. */
-export function fromGenesis(delivery: Delivery, { slotsBefore }: EpochState): Delivery {
-  return slotsBefore === 0 ? delivery : { ...delivery, seq: delivery.seq + slotsBefore };
-}
 
 /**
  * Wraps an observer so that it gets slots counted from the genesis, although the ordering counts from the

@@ -140,17 +140,7 @@ export interface ExecutionState extends StateParts {
  * on the same state.
  */
 export function createExecutionState(options: ExecutionStateOptions): ExecutionState {
-  const {
-    self,
-    faults,
-    parameters,
-    hash,
-    service,
-    push,
-    isPartitioned,
-    identities = null,
-    hostKeys = [],
-  } = options;
+  const { self, faults, parameters, hash, service, push, identities = null, hostKeys = [] } = options;
   const { clients, keys, events, shares } = retainedPartsOf(options, () => quota);
   const administrators = options.epoch?.administrators;
   const members = new Membership({ self, hash, identities, administrators, push });
@@ -196,25 +186,9 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     shares,
     schedule,
   });
-  const { clientPolicy, replies, explainsFailures, observer, evicted, taken } = options;
-  const { onCall, onUserCall, onResults, onScheduledFailure, onQueueBehind } = options;
+  const { clientPolicy } = options;
   const executor = new Executor({
-    self,
-    parameters,
-    hash,
-    service,
-    clientPolicy,
-    replies,
-    explainsFailures,
-    observer,
-    requestObserver: options.requestObserver,
-    evicted,
-    taken,
-    onCall,
-    onUserCall,
-    onResults,
-    onScheduledFailure,
-    onQueueBehind,
+    ...options,
     quota,
     traits,
     keys,
@@ -234,9 +208,6 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     failures: schedule.failures,
     failureRunner: new FailureRunner(schedule.failures, administrators),
     keyed: new KeyedRunner(keys, time, { hash, traits, clientPolicy, rules: rulesOf(options.parameters) }),
-    get partitioned() {
-      return isPartitioned();
-    },
   });
   const enterEpoch = (restore: () => void): void => {
     epoch.enter(restore);

@@ -146,7 +146,9 @@ test("a request of reads has a provable reply at every replica, keeps no result,
   expect(stage.outcomes(b, 1)).toEqual([]);
   const clients = new ClientTable(N, 4);
   clients.loadRecords(stage.clients.takeRecords(true).flatMap(([, record]) => (record ? [record] : [])));
-  expect(answerAgain(reads, { clients, time: stage.time } as never)).toBe(RefusalCode.TimestampUsed);
+  expect(answerAgain(reads, { clients, time: stage.time } as never, {} as never)).toBe(
+    RefusalCode.TimestampUsed,
+  );
 });
 
 test("a read keeps its result beside a command", () => {

@@ -1,43 +1,45 @@
 import { BatchPacer } from "../../effects/batch-pacer.ts";
 import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import type { TimerId } from "../../kernel/ids.ts";
-import type { Transit } from "../../kernel/transit.ts";
-import type { Batches } from "../../ordering/orderer.ts";
-import type { Parameters } from "../../parameters.ts";
+import type { Batches, Delivery } from "../../ordering/orderer.ts";
 import type { Request } from "../../wire/clients/request.ts";
-import { encodeBatch } from "../../wire/peers/batch.ts";
+import { encodeBatch, requestsOf } from "../../wire/peers/batch.ts";
 import type { Value } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { BATCH_TIMER } from "../base/root-timers.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
-import type { EpochState } from "../state/members/epoch-state.ts";
+import type { EntryListener, ExecutedEntry } from "../execution/entry-step.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
 import { ProposalWindow } from "./proposal-window.ts";
-import { TimedBatches, type TimedBatchesOptions } from "./timed-batches.ts";
+import { TimedBatches, type TimedBatchesParts } from "./timed-batches.ts";
 
-export interface BatchSourceOptions extends TimedBatchesOptions {
-  readonly parameters: Pick<Parameters, "batchDelay" | "batchBytes" | "suspicionDelay">;
-  readonly transit?: Transit | undefined;
+interface BatchSourceParts extends TimedBatchesParts {
   readonly checkpointer: Pick<Checkpointer, "holds">;
-  readonly epoch: Pick<EpochState, "hasEnded">;
 }
 
 /**
  * Gives the orderer the waiting requests in batches, when the pacer and the window allow it. An epoch that
  * has ended gets no more batches.
  */
-export class BatchSource implements Batches {
+export class BatchSource implements Batches, EntryListener {
   /** Absent if the driver measures no times. */
   readonly window: ProposalWindow | undefined;
   readonly timed: TimedBatches;
-  readonly #options: BatchSourceOptions;
+  readonly #context: PartContext;
+  readonly #state: ExecutionState;
+  readonly #parts: BatchSourceParts;
   readonly #pacer: BatchPacer;
   /** Whether the timer has expired since the last search for requests that need not wait for the disk. */
   #mayPassDisk = false;
 
-  constructor(options: BatchSourceOptions) {
-    this.#options = options;
-    this.window = options.transit && new ProposalWindow(options.transit.links, options.parameters.batchBytes);
-    this.timed = new TimedBatches(options);
-    this.#pacer = new BatchPacer(options.port, BATCH_TIMER, options.parameters.batchDelay, options.transit);
+  constructor(context: PartContext, state: ExecutionState, parts: BatchSourceParts) {
+    const { port, parameters, transit } = context;
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
+    this.window = transit && new ProposalWindow(transit.links, parameters.batchBytes);
+    this.timed = new TimedBatches(context, state, parts);
+    this.#pacer = new BatchPacer(port, BATCH_TIMER, parameters.batchDelay, transit);
   }
 
   /** Begins a status period. */
@@ -53,20 +55,32 @@ export class BatchSource implements Batches {
     this.#mayPassDisk = true;
   }
 
-  /** Called when an own batch has executed or was dropped. */
-  onCompleted(): void {
+  /** Ends a batch of this replica, and queues again the requests in it that have not executed. */
+  onExecuted({ coordinator, value }: Delivery, { proposed }: ExecutedEntry): void {
+    const { self, hash } = this.#context;
+    if (coordinator !== self) return;
+    const { handler } = this.#parts;
+    const requests = requestsOf(value, hash);
+    this.timed.onDelivered(requestsOf(proposed, hash), requests);
     this.#pacer.onCompleted();
+    handler.onDelivered(requests);
+    handler.gate.onDelivered(requests);
+  }
+
+  /** Called when a batch of this replica can no longer be decided in its slot. */
+  onDropped(batch: Value): void {
+    this.window?.remove(batch);
+    this.#pacer.onCompleted();
+    this.#parts.handler.onDropped(requestsOf(batch, this.#context.hash));
   }
 
   get waiting(): boolean {
-    return (
-      this.#options.handler.queuedRequests + this.timed.waiting.length > 0 && !this.#options.epoch.hasEnded
-    );
+    return this.#parts.handler.queuedRequests + this.timed.waiting.length > 0 && !this.#state.epoch.hasEnded;
   }
 
   next(idle: boolean): Value | null {
     const { timed } = this;
-    while (!this.#options.epoch.hasEnded) {
+    while (!this.#state.epoch.hasEnded) {
       const holdsSome = timed.waiting.length > 0;
       const ready = holdsSome && timed.take();
       if (ready) return this.#propose(ready);
@@ -78,7 +92,8 @@ export class BatchSource implements Batches {
   }
 
   #takeRequests(idle: boolean): readonly Request[] | null {
-    const { handler, checkpointer, parameters } = this.#options;
+    const { parameters } = this.#context;
+    const { handler, checkpointer } = this.#parts;
     for (;;) {
       const { queuedRequests: count, hasFullBatch, queuedBytes } = handler;
       const batchBytes = this.window?.batchBytes ?? parameters.batchBytes;
@@ -97,7 +112,7 @@ export class BatchSource implements Batches {
    * delay.
    */
   #lightBatch(): readonly Request[] | null {
-    const { handler, checkpointer } = this.#options;
+    const { handler, checkpointer } = this.#parts;
     this.#mayPassDisk = false;
     if (!checkpointer.holds(handler.queuedBytes) || this.window?.allows(BULK_BYTES_MIN) === false)
       return null;
@@ -106,7 +121,7 @@ export class BatchSource implements Batches {
   }
 
   #propose(requests: readonly Request[]): Value {
-    const batch = encodeBatch(requests, this.#options.hash);
+    const batch = encodeBatch(requests, this.#context.hash);
     this.window?.onProposed(batch);
     return batch;
   }

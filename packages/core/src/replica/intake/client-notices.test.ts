@@ -12,17 +12,21 @@ test.each([
 ])(
   "a coordinator that holds $bytes bytes, with $transit, claims progress: $claims",
   ({ bytes, transit, claims }) => {
-    const notices = new ClientNotices({
-      options: { self: 0, links: UNMEASURED_LINKS, transit, parameters: { statusPeriod: 1_000_000 } },
-      state: { clients: { latest: () => 0, last: () => 0 }, time: { deferred: { lastOf: () => 0 } } },
-      orderer: { routing: { partitioned: true } },
-      handler: {
-        gate: { onNotice() {}, isContendedFor: () => false },
-        coordinatorOf: () => 0,
-        queue: { of: () => [{ bytes: { length: bytes } }] },
-      },
-      window: { rate: 0 },
-    } as unknown as ConstructorParameters<typeof ClientNotices>[0]);
+    const context = { self: 0, links: UNMEASURED_LINKS, transit, parameters: { statusPeriod: 1_000_000 } };
+    const state = { clients: { latest: () => 0, last: () => 0 }, time: { deferred: { lastOf: () => 0 } } };
+    const notices = new ClientNotices(
+      context as never,
+      state as never,
+      {
+        orderer: { routing: { partitioned: true } },
+        handler: {
+          gate: { onNotice() {}, isContendedFor: () => false },
+          coordinatorOf: () => 0,
+          queue: { of: () => [{ bytes: { length: bytes } }] },
+        },
+        batches: { window: { rate: 0 } },
+      } as never,
+    );
 
     expect(notices.of("client").queue?.isProgressing).toBe(claims);
   },
@@ -32,11 +36,15 @@ test.each([0, 1])("a question for a place reaches the gate of replica 0 while re
   const ask = vi.fn();
   const withdraw = vi.fn();
   const refuse = vi.fn();
-  const notices = new ClientNotices({
-    options: { self: 0 },
-    orderer: { routing: { away: [away] } },
-    handler: { gate: { ask, withdraw }, responder: { refuse } },
-  } as unknown as ConstructorParameters<typeof ClientNotices>[0]);
+  const notices = new ClientNotices(
+    { self: 0 } as never,
+    {} as never,
+    {
+      orderer: { routing: { away: [away] } },
+      handler: { gate: { ask, withdraw } },
+      responder: { refuse },
+    } as never,
+  );
   for (const uploadBytes of [100, 0])
     notices.answer({ client: "a", isOverdue: true, requests: [], uploadBytes });
   expect([ask.mock.calls, withdraw.mock.calls]).toEqual([[["a", 100, true]], [["a", true]]]);

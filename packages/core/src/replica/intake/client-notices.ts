@@ -1,51 +1,48 @@
-import type { Outbox } from "../../effects/port.ts";
 import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
-import type { Digest, Micros, ReplicaId } from "../../kernel/ids.ts";
-import type { PeerLinks } from "../../kernel/peer-links.ts";
-import type { Transit } from "../../kernel/transit.ts";
-import type { Orderer } from "../../ordering/orderer.ts";
-import type { Parameters } from "../../parameters.ts";
+import type { Digest, Micros } from "../../kernel/ids.ts";
+import type { Delivery, Orderer } from "../../ordering/orderer.ts";
 import { hasSession } from "../../wire/clients/client-id.ts";
 import type { Notice, QueueReport } from "../../wire/clients/client-link.ts";
 import type { Inquiry } from "../../wire/clients/client-protocol.ts";
-import { RefusalCode, type Reply } from "../../wire/clients/reply.ts";
+import { RefusalCode } from "../../wire/clients/reply.ts";
 import type { Request } from "../../wire/clients/request.ts";
+import { requestsOf } from "../../wire/peers/batch.ts";
+import type { PartContext } from "../base/part-context.ts";
+import type { EntryListener } from "../execution/entry-step.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import { lastOrdered } from "../execution/executor.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 import { answerAgain } from "../replies/replies.ts";
-import type { ProposalWindow } from "./proposal-window.ts";
+import type { BatchSource } from "./batch-source.ts";
 import type { RequestHandler } from "./request-handler.ts";
+import type { Responder } from "./responder.ts";
 
 interface NoticeParts {
-  readonly options: {
-    readonly self: ReplicaId;
-    readonly outbox: Outbox;
-    readonly parameters: Parameters;
-    readonly links?: PeerLinks | undefined;
-    readonly transit?: Transit | undefined;
-  };
-  readonly state: Pick<ExecutionState, "clients" | "time" | "epoch">;
   readonly orderer: Pick<Orderer, "routing">;
   readonly handler: RequestHandler;
+  readonly responder: Responder;
   readonly proofs: ExecutionProofs;
-  readonly window: ProposalWindow | undefined;
+  readonly batches: Pick<BatchSource, "window">;
 }
 
 /** Tells clients about this replica's queue, and answers their inquiries (docs/design.md#admission-control). */
-export class ClientNotices {
+export class ClientNotices implements EntryListener {
+  readonly #context: PartContext;
+  readonly #state: ExecutionState;
   readonly #parts: NoticeParts;
   /** The clients that were told of a long queue in this status period. */
   readonly #told = new Set<Digest>();
   #deliveredAt: Micros = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: NoticeParts) {
+  constructor(context: PartContext, state: ExecutionState, parts: NoticeParts) {
+    this.#context = context;
+    this.#state = state;
     this.#parts = parts;
   }
 
   /** The highest timestamp that a client must not use again. */
   latestOf(client: Digest): number {
-    const { clients, time } = this.#parts.state;
+    const { clients, time } = this.#state;
     return Math.max(clients.latest(client), lastOrdered(client, clients, time));
   }
 
@@ -59,18 +56,19 @@ export class ClientNotices {
 
   /** Sends a client its present notice, with these members added. */
   send(client: Digest, fields: Pick<Notice, "moveTo" | "lacks" | "passed" | "uploadWait"> = {}): void {
-    this.#parts.options.outbox.push({ type: "notice", notice: { ...this.of(client), ...fields } });
+    this.#context.outbox.push({ type: "notice", notice: { ...this.of(client), ...fields } });
   }
 
   /**
-   * Called when a batch of this replica has executed. While batches wait for the links, the clients with long
-   * requests get a notice in each status period.
+   * While this replica's batches wait for the links, the clients with long requests in them get a notice in each status
+   * period.
    */
-  onDelivered(requests: readonly Request[]): void {
-    const { options, window } = this.#parts;
-    if (options.links !== undefined) this.#deliveredAt = options.links.now();
-    if (window?.isCongested !== true) return;
-    for (const { client, bytes } of requests) {
+  onExecuted({ coordinator, value }: Delivery): void {
+    const { self, hash, links } = this.#context;
+    if (coordinator !== self) return;
+    if (links !== undefined) this.#deliveredAt = links.now();
+    if (this.#parts.batches.window?.isCongested !== true) return;
+    for (const { client, bytes } of requestsOf(value, hash)) {
       if (bytes.length < BULK_BYTES_MIN) continue;
       if (!this.#told.has(client)) this.send(client);
       this.#told.add(client);
@@ -85,8 +83,8 @@ export class ClientNotices {
   /** Answers an inquiry. An inquiry has no signature, so it adds no request to the queue. */
   answer({ client, isOverdue, requests, uploadBytes }: Inquiry): void {
     if (uploadBytes !== undefined) return this.#answerAtGate(client, uploadBytes, isOverdue);
-    const { handler, state } = this.#parts;
-    const ordered = lastOrdered(client, state.clients, state.time);
+    const { handler, responder } = this.#parts;
+    const ordered = lastOrdered(client, this.#state.clients, this.#state.time);
     const passed = requests.filter((each) => each.timestamp <= ordered && !this.#replyAgain(client, each));
     const open = requests.filter(({ timestamp }) => timestamp > ordered);
     const lacks: Digest[] = [];
@@ -95,15 +93,15 @@ export class ClientNotices {
       if (held?.digest !== digest) lacks.push(digest);
       else if (isOverdue) handler.submit(held);
     }
-    if (open[0] !== undefined) handler.responder.redirect({ client, timestamp: open[0].timestamp });
+    if (open[0] !== undefined) responder.redirect({ client, timestamp: open[0].timestamp });
     this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
   }
 
   #answerAtGate(client: Digest, bytes: number, isOverdue: boolean): void {
-    const { handler, orderer, options } = this.#parts;
+    const { handler, orderer, responder } = this.#parts;
     if (bytes === 0) return handler.gate.withdraw(client, isOverdue);
-    if (orderer.routing.away.includes(options.self))
-      handler.responder.refuse({ client, timestamp: 0 }, RefusalCode.NoHome);
+    if (orderer.routing.away.includes(this.#context.self))
+      responder.refuse({ client, timestamp: 0 }, RefusalCode.NoHome);
     handler.gate.ask(client, bytes, isOverdue);
   }
 
@@ -112,10 +110,9 @@ export class ClientNotices {
    * so ask for its result.
    */
   #replyAgain(client: Digest, { timestamp, digest }: Inquiry["requests"][number]): boolean {
-    const { options, state, proofs } = this.#parts;
-    const reply = (kept: Reply): void => options.outbox.push({ type: "reply", reply: kept });
-    const sources = { clients: state.clients, time: state.time, epoch: state.epoch, proofs, reply };
-    return hasSession(client) && answerAgain({ client, timestamp, digest }, sources) === null;
+    return (
+      hasSession(client) && answerAgain({ client, timestamp, digest }, this.#state, this.#parts) === null
+    );
   }
 
   /**
@@ -124,7 +121,7 @@ export class ClientNotices {
    * no help against censorship.
    */
   leavesToClient(client: Digest): boolean {
-    return this.#holdsLong(client) && this.#parts.options.transit?.isAnySending === true;
+    return this.#holdsLong(client) && this.#context.transit?.isAnySending === true;
   }
 
   /**
@@ -139,8 +136,9 @@ export class ClientNotices {
   }
 
   #report(client: Digest): QueueReport {
-    const { options, handler, window } = this.#parts;
-    const { self, links, transit, parameters } = options;
+    const { handler } = this.#parts;
+    const { window } = this.#parts.batches;
+    const { self, links, transit, parameters } = this.#context;
     if (links === undefined || window === undefined) return { wait: 0, batchBytes: 0, isProgressing: false };
     const coordinator = handler.coordinatorOf(client);
     const hasDelivered = links.now() - this.#deliveredAt < parameters.statusPeriod;

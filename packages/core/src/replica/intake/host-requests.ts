@@ -2,7 +2,8 @@ import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { COUNTER_MAX } from "../../kernel/ids.ts";
 import type { Routing } from "../../ordering/orderer.ts";
 import type { Request } from "../../wire/clients/request.ts";
-import type { RequestParts, RequestPolicy } from "./request-policy.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { RequestPolicy, RoutingOrderer } from "./request-policy.ts";
 import type { RequestQueue } from "./request-queue.ts";
 
 /**
@@ -54,28 +55,30 @@ export class HostRequests {
   readonly waits: HostRequestWaits;
   /** The number of clock readings that were queued since the last batch. */
   readings = 0;
-  readonly #options: RequestParts;
+  readonly #state: ExecutionState;
+  readonly #orderer: RoutingOrderer;
   readonly #queue: RequestQueue;
   readonly #policy: RequestPolicy;
 
-  constructor(options: RequestParts, queue: RequestQueue, policy: RequestPolicy) {
-    this.#options = options;
+  constructor(state: ExecutionState, orderer: RoutingOrderer, queue: RequestQueue, policy: RequestPolicy) {
+    this.#state = state;
+    this.#orderer = orderer;
     this.#queue = queue;
     this.#policy = policy;
-    this.waits = new HostRequestWaits(options.orderer, (request) => this.#isWanted(request));
+    this.waits = new HostRequestWaits(orderer, (request) => this.#isWanted(request));
   }
 
   /** Whether the queue has all clock readings that this replica can add to the current round. */
   get hasAllReadings(): boolean {
-    const { orderer, time } = this.#options;
-    return orderer.routing.partitioned || this.readings + time.readings.size >= time.readingsNeeded;
+    const { time } = this.#state;
+    return this.#orderer.routing.partitioned || this.readings + time.readings.size >= time.readingsNeeded;
   }
 
   /** Whether a `Ready` or a request for readmission would have an effect if it were ordered now. */
   #isWanted(request: Request): boolean {
-    const { orderer, executor, epoch } = this.#options;
+    const { executor, epoch } = this.#state;
     if (!this.#policy.isNew(request) || epoch.hasEnded) return false;
-    const slot = epoch.slotsBefore + orderer.executed + 1;
+    const slot = epoch.slotsBefore + this.#orderer.executed + 1;
     return this.#policy.isReady(request) || executor.wouldAdmit(request, slot);
   }
 
@@ -120,7 +123,7 @@ export class HostRequests {
     const ours = this.#policy.mayPropose(request);
     const outcome = this.#queue.add(request, ours);
     if (outcome !== "busy" && !ours)
-      this.#options.orderer.routing.expect(request, this.#policy.coordinatorOf(request.client));
+      this.#orderer.routing.expect(request, this.#policy.coordinatorOf(request.client));
     return ours && outcome === "taken";
   }
 }

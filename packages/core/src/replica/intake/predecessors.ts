@@ -1,7 +1,8 @@
 import type { Digest } from "../../kernel/ids.ts";
 import type { Request } from "../../wire/clients/request.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
 import { lastOrdered } from "../execution/executor.ts";
-import type { RequestParts, RequestPolicy } from "./request-policy.ts";
+import type { RequestPolicy } from "./request-policy.ts";
 import type { RequestQueue } from "./request-queue.ts";
 
 /**
@@ -10,12 +11,12 @@ import type { RequestQueue } from "./request-queue.ts";
  * (docs/design.md#the-order-of-calls).
  */
 export class Predecessors {
-  readonly #options: RequestParts;
+  readonly #state: ExecutionState;
   readonly #policy: RequestPolicy;
   readonly #queue: RequestQueue;
 
-  constructor(options: RequestParts, policy: RequestPolicy, queue: RequestQueue) {
-    this.#options = options;
+  constructor(state: ExecutionState, policy: RequestPolicy, queue: RequestQueue) {
+    this.#state = state;
     this.#policy = policy;
     this.#queue = queue;
   }
@@ -26,7 +27,7 @@ export class Predecessors {
     const held = this.#queue.get(client, predecessor);
     // A replica's own requests may never use up their timestamps, so they are no predecessors.
     if (held !== undefined && !this.#policy.isOfHost(held)) return false;
-    return predecessor > lastOrdered(client, this.#options.clients, this.#options.time);
+    return predecessor > lastOrdered(client, this.#state.clients, this.#state.time);
   }
 
   /** Forgets the held requests of a client whose predecessors were dropped from the queue. */

@@ -1,6 +1,7 @@
 import { LOST_MICROS, QUEUE_MICROS, StageWindow, smoothed, UNDER_WAY_MIN } from "../../kernel/flow.ts";
 import type { Digest, Micros } from "../../kernel/ids.ts";
 import { BATCH_BYTES_MIN, type PeerLinks } from "../../kernel/peer-links.ts";
+import type { Delivery } from "../../ordering/orderer.ts";
 import type { Value } from "../../wire/value.ts";
 
 interface ProposedBatch {
@@ -54,6 +55,11 @@ export class ProposalWindow {
       takenBefore: this.#takenBytes,
     });
     this.#underWayBytes += bytes.length;
+  }
+
+  /** A quorum has every batch that executes. */
+  beforeEntry(_delivery: Delivery, proposed: Value): void {
+    this.onTaken(proposed);
   }
 
   /** Called when a quorum has a batch. Batches that are not under way are ignored. */

@@ -8,12 +8,14 @@ import { RefusalCode, type Reply } from "../../wire/clients/reply.ts";
 import { Request } from "../../wire/clients/request.ts";
 import { readyFields, readyOf } from "../../wire/members/ready.ts";
 import { Forward } from "../../wire/peers/forward.ts";
-import { createExecutionState } from "../execution/execution-state.ts";
+import { createExecutionState, type ExecutionState } from "../execution/execution-state.ts";
 import type { Executor } from "../execution/executor.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 import { ClientTable } from "../state/clients/client-table.ts";
 import type { EpochState } from "../state/members/epoch-state.ts";
 import { RequestHandler } from "./request-handler.ts";
+import { RequestPolicy, type RoutingOrderer } from "./request-policy.ts";
+import { Responder } from "./responder.ts";
 
 const SELF = 1;
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
@@ -47,7 +49,7 @@ class Stage {
   constructor(sole: number | null = 0, isGated = false) {
     this.sole = sole;
     const stage = this;
-    const { time, turns } = createExecutionState({
+    const { time, turns, users } = createExecutionState({
       self: SELF,
       hash: digestOf,
       service: new KeyValue(),
@@ -58,39 +60,43 @@ class Stage {
       isPartitioned: () => false,
       push: () => {},
     });
-    this.handler = new RequestHandler({
-      time,
-      turns,
+    const orderer: RoutingOrderer = {
+      executed: 0,
+      routing: {
+        get partitioned() {
+          return stage.sole === null;
+        },
+        coordinatorOf: (_client, assigned) => stage.sole ?? assigned,
+        get away() {
+          return stage.away;
+        },
+        expect: ({ client, timestamp }, coordinator) =>
+          void this.expected.push({ client, timestamp, coordinator }),
+        served: (client, timestamp) => void this.served.push({ client, timestamp }),
+        reassign: () => {},
+        isMoving: () => this.isMoving,
+      },
+    };
+    const context = {
       self: SELF,
       links: isGated ? { now: () => this.now } : undefined,
-      orderer: {
-        executed: 0,
-        routing: {
-          get partitioned() {
-            return stage.sole === null;
-          },
-          coordinatorOf: (_client, assigned) => stage.sole ?? assigned,
-          get away() {
-            return stage.away;
-          },
-          expect: ({ client, timestamp }, coordinator) =>
-            void this.expected.push({ client, timestamp, coordinator }),
-          served: (client, timestamp) => void this.served.push({ client, timestamp }),
-          reassign: () => {},
-          isMoving: () => this.isMoving,
-        },
-      },
+      outbox: { push: ({ reply }: { reply: Reply }) => void this.replies.push(reply) },
       port: {
-        send: (to, message) =>
-          void this.forwarded.push({ to, timestamp: (message as Forward).request.timestamp }),
+        send: (to: number, message: Forward) =>
+          void this.forwarded.push({ to, timestamp: message.request.timestamp }),
         setTimer: () => {},
-        report: (peer) => void this.reported.push(peer),
+        report: (peer: number) => void this.reported.push(peer),
       },
       parameters: defaultParameters(3, {
         pipeline: 4,
         intakeBytesMax: isGated ? 2 ** 24 : 4096,
         batchBytes: 1000,
       }),
+    } as never;
+    const state = {
+      time,
+      turns,
+      users,
       clients: this.clients,
       executor: {
         maySubmit: () => this.admitted,
@@ -105,8 +111,14 @@ class Stage {
         isReady: (each: Request) => readyOf(each) !== null,
         awaits: () => this.awaitsReady,
       } as unknown as EpochState,
+    } as ExecutionState;
+    const policy = new RequestPolicy(context, state, { orderer });
+    this.handler = new RequestHandler(context, state, {
+      orderer,
+      policy,
+      responder: new Responder(context, state, { orderer, policy }),
       proofs: { proof: () => null } as unknown as ExecutionProofs,
-      reply: (reply) => void this.replies.push(reply),
+      upcalls: { sendNotice() {} },
     });
   }
 
@@ -114,7 +126,7 @@ class Stage {
   execute(client: Digest, timestamp: number): void {
     const place = { seq: 1, entry: 0, index: 0, count: 1, path: [], results: [] };
     this.clients.record(client, { timestamp, request: request(client, timestamp).digest, ...place });
-    this.handler.onExecuted([{ client, timestamp, reply: null }]);
+    this.handler.forget([{ client, timestamp, reply: null }]);
   }
 
   batch(): number[] {

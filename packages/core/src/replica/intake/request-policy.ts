@@ -1,80 +1,54 @@
-import type { Port } from "../../effects/port.ts";
-import { COUNTER_MAX, type Digest, type Micros, type ReplicaId } from "../../kernel/ids.ts";
-import type { PeerLinks } from "../../kernel/peer-links.ts";
+import { COUNTER_MAX, type Digest, type ReplicaId } from "../../kernel/ids.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
-import type { Parameters } from "../../parameters.ts";
-import type { Callers } from "../../wire/clients/accounts.ts";
-import { RefusalCode, type Reply } from "../../wire/clients/reply.ts";
+import { RefusalCode } from "../../wire/clients/reply.ts";
 import type { Request } from "../../wire/clients/request.ts";
-import type { RequestObserver } from "../base/request-observer.ts";
-import { type Executor, lastOrdered } from "../execution/executor.ts";
-import type { AgreedTime } from "../execution/time/agreed-time.ts";
-import type { WorkTurns } from "../execution/time/work-turns.ts";
-import type { ExecutionProofs } from "../replies/execution-proofs.ts";
-import type { ClientTable } from "../state/clients/client-table.ts";
-import type { EpochState } from "../state/members/epoch-state.ts";
-import type { UserTable } from "../state/users/user-table.ts";
+import type { PartContext } from "../base/part-context.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import { lastOrdered } from "../execution/executor.ts";
 
-/** The parts of a replica that the handling of requests uses. */
-export interface RequestParts extends Callers {
-  readonly self: ReplicaId;
-  readonly orderer: Pick<Orderer, "routing" | "executed">;
-  /** The outlet for effects: asks the driver to send messages, set timers and report faulty peers. */
-  readonly port: Pick<Port, "send" | "report" | "setTimer">;
-  readonly parameters: Parameters;
-  readonly clients: ClientTable;
-  readonly executor: Executor;
-  readonly time: AgreedTime;
-  readonly turns: WorkTurns;
-  readonly epoch: EpochState;
-  readonly users?: UserTable | undefined;
-  readonly proofs: ExecutionProofs;
-  readonly reply: (reply: Reply) => void;
-  /** The gate's clock; absent if the driver measures no times. */
-  readonly links?: Pick<PeerLinks, "now"> | undefined;
-  /** Sends a client its notice, with the gate's answer if the client has asked. */
-  readonly tell?: (client: Digest, uploadWait?: Micros) => void;
-  readonly requestObserver?: RequestObserver | undefined;
-}
+/** What the handling of requests needs of the orderer. */
+export type RoutingOrderer = Pick<Orderer, "routing" | "executed">;
 
 /** Decides from the executed state whether a request may still be ordered, and which replica proposes it. */
 export class RequestPolicy {
-  readonly #options: RequestParts;
+  readonly #context: PartContext;
+  readonly #state: ExecutionState;
+  readonly #parts: { readonly orderer: RoutingOrderer };
 
-  constructor(options: RequestParts) {
-    this.#options = options;
+  constructor(context: PartContext, state: ExecutionState, parts: { readonly orderer: RoutingOrderer }) {
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
   }
 
   readonly coordinatorOf = (client: Digest): ReplicaId => {
-    const { orderer, clients } = this.#options;
+    const { clients } = this.#state;
+    const { orderer } = this.#parts;
     return orderer.routing.coordinatorOf(client, clients.coordinator(client));
   };
 
   mayPropose(request: Request): boolean {
     return (
-      (this.isOfHost(request) && this.#options.orderer.routing.partitioned) ||
-      this.coordinates(request.client)
+      (this.isOfHost(request) && this.#parts.orderer.routing.partitioned) || this.coordinates(request.client)
     );
   }
 
   /** Whether a replica has signed the request with its host key. */
   isOfHost(request: Request): boolean {
-    return (
-      request.mayBeControl && (this.#options.executor.isAdmission(request) || this.isHostRequest(request))
-    );
+    return request.mayBeControl && (this.#state.executor.isAdmission(request) || this.isHostRequest(request));
   }
 
   /** Whether the request is ordered, and waits for its turn or for the agreed time. */
   isDeferred(request: Request): boolean {
-    return !this.isNew(request) && request.timestamp > this.#options.clients.last(request.client);
+    return !this.isNew(request) && request.timestamp > this.#state.clients.last(request.client);
   }
 
   isReading(request: Request): boolean {
-    return this.#options.time.isReading(request);
+    return this.#state.time.isReading(request);
   }
 
   isReady(request: Request): boolean {
-    return this.#options.epoch.isReady(request);
+    return this.#state.epoch.isReady(request);
   }
 
   /**
@@ -89,7 +63,7 @@ export class RequestPolicy {
    * separately.
    */
   isNew(request: Request): boolean {
-    const { clients, time, epoch } = this.#options;
+    const { clients, time, epoch } = this.#state;
     if (request.mayBeControl) {
       if (epoch.isReady(request)) return epoch.awaits(request);
       if (time.isReading(request)) return request.timestamp > time.lastReading(request.client);
@@ -102,19 +76,19 @@ export class RequestPolicy {
    * dropped too early.
    */
   lastSettled(client: Digest): number {
-    const { clients, time } = this.#options;
+    const { clients, time } = this.#state;
     // No coordinator proposes the requests of an ended key, so nobody may wait for them.
-    if (this.#options.users?.excludes(client)) return COUNTER_MAX;
+    if (this.#state.users.excludes(client)) return COUNTER_MAX;
     return Math.max(lastOrdered(client, clients, time), time.lastReading(client));
   }
 
   coordinates(client: Digest): boolean {
-    return this.coordinatorOf(client) === this.#options.self;
+    return this.coordinatorOf(client) === this.#context.self;
   }
 
   /** Why the client may not submit requests, or this request; null if it may. */
   refusalOf(client: Digest, request?: Request): RefusalCode | null {
-    const { executor } = this.#options;
+    const { executor } = this.#state;
     if (executor.maySubmit(client, request)) return null;
     if (!executor.admits(client)) return RefusalCode.NotAdmitted;
     // This replica may not yet have executed the renewal that the request expects.

@@ -1,7 +1,5 @@
-import type { Port } from "../../effects/port.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import type { Orderer } from "../../ordering/orderer.ts";
-import type { Parameters } from "../../parameters.ts";
 import type { Request } from "../../wire/clients/request.ts";
 import { LIMITS } from "../../wire/limits.ts";
 import { batchBytesOf } from "../../wire/peers/batch.ts";
@@ -12,9 +10,9 @@ import {
   endsWithOneReading,
   subjectOf,
 } from "../../wire/peers/batch-reading.ts";
-import type { Hash } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { READINGS_TIMER } from "../base/root-timers.ts";
-import type { AgreedTime } from "../execution/time/agreed-time.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
 import { batchClockOf } from "../execution/time/batch-clock.ts";
 import type { RequestHandler } from "./request-handler.ts";
 
@@ -27,12 +25,7 @@ const PAUSE_PERIODS = 5;
 /** After a reference has not completed the readings of a batch, the peers are asked for this many status periods. */
 const ASKING_PERIODS = 30;
 
-export interface TimedBatchesOptions {
-  readonly self: ReplicaId;
-  readonly hash: Hash;
-  readonly port: Port;
-  readonly parameters: Pick<Parameters, "suspicionDelay">;
-  readonly time: AgreedTime;
+export interface TimedBatchesParts {
   readonly orderer: Pick<Orderer, "routing">;
   readonly handler: RequestHandler;
   readonly witness: { sign(subject: Digest, then: (reading: Request | null) => void): void };
@@ -51,16 +44,18 @@ interface WaitingBatch {
  */
 export class TimedBatches {
   readonly waiting: WaitingBatch[] = [];
-  readonly witness: TimedBatchesOptions["witness"];
-  readonly #options: TimedBatchesOptions;
+  readonly #context: PartContext;
+  readonly #state: ExecutionState;
+  readonly #parts: TimedBatchesParts;
   /** The batch for which the timer runs: the oldest that lacks readings. */
   #timed: WaitingBatch | undefined;
   #pausedPeriods = 0;
   #askingPeriods = 0;
 
-  constructor(options: TimedBatchesOptions) {
-    this.#options = options;
-    this.witness = options.witness;
+  constructor(context: PartContext, state: ExecutionState, parts: TimedBatchesParts) {
+    this.#context = context;
+    this.#state = state;
+    this.#parts = parts;
   }
 
   get isFull(): boolean {
@@ -70,7 +65,9 @@ export class TimedBatches {
 
   /** Takes a new batch. Returns false if the batch need not wait. */
   hold(requests: readonly Request[]): boolean {
-    const { self, time, hash, port, witness } = this.#options;
+    const { self, hash, port } = this.#context;
+    const { time } = this.#state;
+    const { witness } = this.#parts;
     const needsTime = time.isNeededBy(requests) && time.isAvailable && this.#pausedPeriods === 0;
     if (!needsTime && this.waiting.length === 0) return false;
 
@@ -90,14 +87,17 @@ export class TimedBatches {
 
   /** Where two readings suffice, the O-primary's is the second, and travels with the reference. */
   get #needsOnlyOwnReading(): boolean {
-    const { self, time, orderer } = this.#options;
+    const { self } = this.#context;
+    const { time } = this.#state;
+    const { orderer } = this.#parts;
     const isOrderedByPeer = (orderer.routing.orderPrimary ?? self) !== self && this.#askingPeriods === 0;
     return time.readingsNeeded <= (isOrderedByPeer ? 2 : 1);
   }
 
   /** Called with the requests of an own batch as it was proposed, and as it has executed. */
   onDelivered(proposed: readonly Request[], executed: readonly Request[]): void {
-    const { time, hash } = this.#options;
+    const { hash } = this.#context;
+    const { time } = this.#state;
     if (
       endsWithOneReading(proposed) &&
       batchClockOf(executed, subjectOf(proposed, hash), time.batchRule) === null
@@ -135,21 +135,21 @@ export class TimedBatches {
 
   /** Gives the waiting requests back when a view or turn begins, in which another replica may have to propose them. */
   onMoved(): void {
-    const { orderer, handler } = this.#options;
+    const { orderer, handler } = this.#parts;
     if (this.waiting.length === 0 || orderer.routing.partitioned) return;
     handler.onDropped(this.waiting.splice(0).flatMap(({ requests }) => requests));
     this.#updateTimer();
   }
 
   #batchFor(from: ReplicaId, { reading }: ClockAnswer): WaitingBatch | undefined {
-    if (reading.client !== this.#options.time.batchRule.hostKeys[from]) return undefined;
+    if (reading.client !== this.#state.time.batchRule.hostKeys[from]) return undefined;
     const { subject } = batchReadingOf(reading);
     return this.waiting.find((batch) => batch.subject === subject && !batch.answers.has(from));
   }
 
   #add(batch: WaitingBatch, from: ReplicaId, reading: Request | null): void {
     if (batch.subject === null) return;
-    const rule = this.#options.time.batchRule;
+    const rule = this.#state.time.batchRule;
     batch.answers.set(from, reading);
     if (batch.answers.size < rule.needed) return;
     const readings = [...batch.answers.values()].filter((each) => each !== null);
@@ -167,7 +167,7 @@ export class TimedBatches {
   }
 
   #updateTimer(): void {
-    const { port, parameters } = this.#options;
+    const { port, parameters } = this.#context;
     const oldest = this.waiting.find(({ subject }) => subject !== null);
     if (oldest === this.#timed) return;
     this.#timed = oldest;

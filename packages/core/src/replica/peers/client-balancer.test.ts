@@ -38,25 +38,27 @@ class Stage {
     }));
     this.balancers = this.#progress.map(
       (orderer, self) =>
-        new ClientBalancer({
-          self,
-          orderer,
-          links: this.links,
-          transit: this.transit,
-          unheard: this.unheard,
-          faults: { n, oneCorrect: 2 } as FaultModel,
-          status: { peers: this.#progress.filter(({ peer }) => peer !== self) },
-          gate: { isContended: false, asks: () => [] },
-          notices: {
-            send: (client, members) => void this.advice.set(client, members?.moveTo ?? -1),
+        new ClientBalancer(
+          { self, faults: { n, oneCorrect: 2 } as FaultModel, hash: () => "", transit: this.transit },
+          {
+            orderer,
+            links: this.links,
+            silence: this,
+            status: { peers: this.#progress.filter(({ peer }) => peer !== self) },
+            notices: {
+              send: (client, members) => void this.advice.set(client, members?.moveTo ?? -1),
+            },
+            handler: {
+              coordinatorOf: (client) => this.#places.get(client) ?? 0,
+              gate: { isContended: false, asks: () => [] },
+              queue: {
+                held: () => this.#requestsAt(self),
+                yield: (ours) => clients.map((client) => ours(client) || this.parked.add(client)),
+                adoptParked: (ours) => void clients.filter(ours).map((client) => this.parked.delete(client)),
+              },
+            },
           },
-          handler: { coordinatorOf: (client) => this.#places.get(client) ?? 0 },
-          queue: {
-            held: () => this.#requestsAt(self),
-            yield: (ours) => clients.map((client) => ours(client) || this.parked.add(client)),
-            adoptParked: (ours) => void clients.filter(ours).map((client) => this.parked.delete(client)),
-          },
-        }),
+        ),
     );
   }
 
@@ -74,8 +76,7 @@ class Stage {
   #execute(): void {
     for (const progress of this.#progress) {
       if (progress.peer !== this.stalled) progress.executed += 10;
-      for (const balancer of this.balancers)
-        balancer.onExecuted(progress.peer, this.#requestsAt(progress.peer));
+      for (const balancer of this.balancers) balancer.count(progress.peer, this.#requestsAt(progress.peer));
     }
   }
 

@@ -1,15 +1,18 @@
 import type { FaultModel } from "../../kernel/fault-model.ts";
-import { SAMPLE_WEIGHT, SESSIONS_MAX } from "../../kernel/flow.ts";
+import { BULK_BYTES_MIN, SAMPLE_WEIGHT, SESSIONS_MAX } from "../../kernel/flow.ts";
 import type { SequenceNumber } from "../../kernel/ids.ts";
 import { peersOf, type ReplicaId } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { Transit } from "../../kernel/transit.ts";
-import type { Orderer, Routing } from "../../ordering/orderer.ts";
+import type { Delivery, Orderer, Routing } from "../../ordering/orderer.ts";
 import type { ClientId } from "../../wire/clients/client-id.ts";
+import { requestsOf } from "../../wire/peers/batch.ts";
 import type { AssignRequest } from "../../wire/peers/messages.ts";
+import type { PartContext } from "../base/part-context.ts";
 import type { ClientNotices } from "../intake/client-notices.ts";
 import type { RequestHandler } from "../intake/request-handler.ts";
 import { type Placement, planMoves } from "./plan-moves.ts";
+import type { Silence } from "./silence.ts";
 import type { StatusExchange } from "./status-exchange.ts";
 
 /** A replica lags if it has not executed what a correct replica had reported this many status periods ago. */
@@ -71,21 +74,23 @@ interface SizedRequest {
   readonly bytes: { readonly length: number };
 }
 
-export interface BalancerParts {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  readonly links: Pick<PeerLinks, "of" | "areSaturated">;
+interface BalancerContext extends Pick<PartContext, "self" | "faults" | "hash"> {
   readonly transit?: Pick<Transit, "isBacklogged" | "recentSenders" | "batchSeconds"> | undefined;
-  readonly unheard: ReadonlySet<ReplicaId>;
+}
+
+interface BalancerParts {
+  readonly links: Pick<PeerLinks, "of" | "areSaturated">;
+  readonly silence: Pick<Silence, "unheard">;
   readonly orderer: Pick<Orderer, "executed"> & { readonly routing: Pick<Routing, "away"> };
   readonly status: Pick<StatusExchange, "peers">;
   readonly notices: Pick<ClientNotices, "send">;
-  readonly gate: { readonly isContended: boolean; asks(): Iterable<SizedRequest> };
-  readonly handler: Pick<RequestHandler, "coordinatorOf">;
-  readonly queue: {
-    held(): Iterable<SizedRequest>;
-    yield(ours: (client: ClientId) => boolean): unknown;
-    adoptParked(ours: (client: ClientId) => boolean): void;
+  readonly handler: Pick<RequestHandler, "coordinatorOf"> & {
+    readonly gate: { readonly isContended: boolean; asks(): Iterable<SizedRequest> };
+    readonly queue: {
+      held(): Iterable<SizedRequest>;
+      yield(ours: (client: ClientId) => boolean): unknown;
+      adoptParked(ours: (client: ClientId) => boolean): void;
+    };
   };
 }
 
@@ -105,6 +110,7 @@ interface ActiveSession {
  * exchange no messages for this.
  */
 export class ClientBalancer {
+  readonly #context: BalancerContext;
   readonly #parts: BalancerParts;
   readonly #peers: readonly ReplicaId[];
   readonly #laggards: Laggards;
@@ -113,18 +119,25 @@ export class ClientBalancer {
   /** The bytes of this replica's batches that have executed in this period. */
   #servedBytes = 0;
 
-  constructor(parts: BalancerParts) {
+  constructor(context: BalancerContext, parts: BalancerParts) {
+    this.#context = context;
     this.#parts = parts;
-    this.#peers = peersOf(parts.self, parts.faults.n);
-    this.#laggards = new Laggards(parts.faults);
+    this.#peers = peersOf(context.self, context.faults.n);
+    this.#laggards = new Laggards(context.faults);
   }
 
-  onExecuted(coordinator: ReplicaId, requests: readonly SizedRequest[]): void {
+  /** Small batches cannot fill a link, and are not counted. */
+  onExecuted({ coordinator, value }: Delivery): void {
+    if (value.bytes.length >= BULK_BYTES_MIN) this.count(coordinator, requestsOf(value, this.#context.hash));
+  }
+
+  /** Adds executed requests to the loads of their sessions. */
+  count(coordinator: ReplicaId, requests: readonly SizedRequest[]): void {
     for (const { client, bytes } of requests) {
       const session = this.#sessions.get(client) ?? this.#add(client);
       session.bytes += bytes.length;
       session.activeIn = this.#period;
-      if (coordinator === this.#parts.self) this.#servedBytes += bytes.length;
+      if (coordinator === this.#context.self) this.#servedBytes += bytes.length;
     }
   }
 
@@ -136,7 +149,7 @@ export class ClientBalancer {
     const advice = this.#sessions.get(client)?.advice;
     if (advice?.to !== coordinator || advice.isTaken) return;
     advice.isTaken = true;
-    this.#parts.queue.yield((each) => each !== client);
+    this.#parts.handler.queue.yield((each) => each !== client);
   }
 
   /** Called when an assignment has executed. */
@@ -148,7 +161,8 @@ export class ClientBalancer {
 
   /** Ends a status period. */
   renew(): void {
-    const { self, links, transit, status, orderer } = this.#parts;
+    const { self, transit } = this.#context;
+    const { links, status, orderer } = this.#parts;
     const batchSeconds = transit?.batchSeconds ?? 1;
     this.#laggards.renew([...status.peers, { peer: self, executed: orderer.executed }], batchSeconds);
     const isLimited =
@@ -171,10 +185,11 @@ export class ClientBalancer {
 
   /** Counts the sessions that wait here, even if nothing of theirs has executed. Returns their bytes and number. */
   #countHeld(): [number, number] {
-    const { self, queue, handler, gate } = this.#parts;
+    const { self } = this.#context;
+    const { handler } = this.#parts;
     const holders = new Set<ClientId>();
     let total = 0;
-    for (const { client, bytes } of [...queue.held(), ...gate.asks()]) {
+    for (const { client, bytes } of [...handler.queue.held(), ...handler.gate.asks()]) {
       if (handler.coordinatorOf(client) !== self) continue;
       const session = this.#sessions.get(client) ?? this.#add(client);
       session.bytes = Math.max(session.bytes, bytes.length);
@@ -187,14 +202,16 @@ export class ClientBalancer {
 
   /** The gates spread many sessions with few bytes each. Advice for each of these would fill the link. */
   #isCrowd(heldBytes: number, holders: number): boolean {
-    const { gate, faults } = this.#parts;
-    const areMany = gate.isContended || this.#sessions.size > CROWD.sessionsPerReplica * faults.n;
+    const { faults } = this.#context;
+    const { handler } = this.#parts;
+    const areMany = handler.gate.isContended || this.#sessions.size > CROWD.sessionsPerReplica * faults.n;
     return areMany && heldBytes <= CROWD.bytesEach * holders;
   }
 
   /** Advises each active client of this replica to move or to stay. */
   #advise(): void {
-    const { self, faults, handler, notices, transit } = this.#parts;
+    const { self, faults, transit } = this.#context;
+    const { handler, notices } = this.#parts;
     const moves = planMoves(this.#placements(), faults.n, this.#targets(), transit?.recentSenders);
     const targetOf = new Map(moves.map(({ client, to }) => [client, to]));
     for (const [client, session] of this.#sessions) {
@@ -207,9 +224,13 @@ export class ClientBalancer {
   }
 
   #targets(): Set<ReplicaId> {
-    const { self, links, unheard, orderer } = this.#parts;
+    const { self } = this.#context;
+    const { links, silence, orderer } = this.#parts;
     const { away } = orderer.routing;
-    const reachable = [self, ...this.#peers.filter((peer) => links.of(peer).isUp && !unheard.has(peer))];
+    const reachable = [
+      self,
+      ...this.#peers.filter((peer) => links.of(peer).isUp && !silence.unheard.has(peer)),
+    ];
     return new Set(reachable.filter((replica) => !away.includes(replica) && !this.#laggards.has(replica)));
   }
 
@@ -238,7 +259,8 @@ export class ClientBalancer {
   }
 
   #age(decay: number): void {
-    const { self, queue, handler } = this.#parts;
+    const { self } = this.#context;
+    const { handler } = this.#parts;
     const stayed = new Set<ClientId>();
     for (const [client, session] of this.#sessions) {
       session.bytes *= 1 - decay;
@@ -250,7 +272,7 @@ export class ClientBalancer {
       if (session.bytes < ACTIVE_BYTES_MIN && !isMoving) this.#sessions.delete(client);
     }
     if (stayed.size > 0)
-      queue.adoptParked((client) => stayed.has(client) && handler.coordinatorOf(client) === self);
+      handler.queue.adoptParked((client) => stayed.has(client) && handler.coordinatorOf(client) === self);
   }
 }
 

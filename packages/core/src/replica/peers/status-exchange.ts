@@ -6,6 +6,7 @@ import { COMMON_MESSAGES } from "../../wire/peers/common-messages.ts";
 import type { MessageTable } from "../../wire/peers/message-table.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { Status } from "../../wire/peers/progress.ts";
+import type { PartContext } from "../base/part-context.ts";
 import type { Anchors } from "../checkpoints/anchors.ts";
 import { Confirmations } from "./confirmations.ts";
 import type { Silence } from "./silence.ts";
@@ -28,15 +29,10 @@ export interface PeerProgress {
   readonly stable: SequenceNumber;
 }
 
-export interface StatusExchangeOptions {
-  readonly faults: FaultModel;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
+interface StatusExchangeParts {
   readonly orderer: Orderer;
-  readonly anchors: Anchors;
+  readonly checkpointer: { readonly anchors: Anchors };
   readonly silence: Silence;
-  /** The message table of the running protocol. */
-  readonly messages: MessageTable;
 }
 
 /**
@@ -63,14 +59,17 @@ export class StatusExchange {
    */
   #pullsMax: number | null = null;
 
-  constructor({ faults, port, orderer, anchors, silence, messages }: StatusExchangeOptions) {
+  constructor(
+    { faults, port, ordering }: PartContext,
+    { orderer, checkpointer, silence }: StatusExchangeParts,
+  ) {
     this.#faults = faults;
     this.#port = port;
     this.#orderer = orderer;
-    this.#anchors = anchors;
+    this.#anchors = checkpointer.anchors;
     this.#silence = silence;
     this.#confirmations = new Confirmations(faults);
-    this.#messages = messages;
+    this.#messages = ordering.messages;
   }
 
   /** Whether a quorum has lately reported no slot that this replica has not executed. */

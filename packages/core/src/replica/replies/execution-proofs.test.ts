@@ -26,19 +26,17 @@ class Stage {
   readonly #jobs: Jobs;
   readonly #effects: Effect[] = [];
 
-  constructor(self: number, entriesMax = 4) {
+  constructor(self: number, entriesMax = N) {
     const port = new Port({ push: (effect) => void this.#effects.push(effect) }, ROOT);
     this.#jobs = new Jobs(port);
-    this.proofs = new ExecutionProofs({
-      self,
-      faults: FaultModel.hybrid(N),
-      port,
-      jobs: this.#jobs,
-      window: 8,
-      entriesMax,
-      executed: () => this.executed,
-      relay: ({ seq }) => void this.relayed.push(seq),
-      proven: ({ seq }) => void this.proven.push(seq),
+    const parameters = { orderWindow: 8, orderEntriesMax: entriesMax };
+    const context = { self, faults: FaultModel.hybrid(N), port, jobs: this.#jobs, parameters, ordering: {} };
+    this.proofs = new ExecutionProofs(context as never, { epoch: { slotsBefore: 0 } } as never, {
+      orderer: this,
+      responder: {
+        onProven: ({ seq }) => void this.relayed.push(seq),
+        onCollected: ({ seq }) => void this.proven.push(seq),
+      },
     });
   }
 
@@ -215,7 +213,7 @@ test("a replica that repeats its share, or sends it to another than the coordina
 test("shares far ahead, or for an entry that no slot has, are refused", () => {
   const stage = new Stage(0);
   stage.sig(1, 9);
-  stage.sig(1, 1, OURS, 4);
+  stage.sig(1, 1, OURS, N);
   expect(stage.effects().map((effect) => effect.type === "report" && effect.reason)).toEqual([
     Misbehaviour.OutsideWatermarks,
     Misbehaviour.OutsideWatermarks,

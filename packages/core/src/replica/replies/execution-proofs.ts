@@ -1,40 +1,24 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
 import { ShareCollection } from "../../effects/share-collection.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
-import type { Delivery, OrderingProtocol, TimedWait } from "../../ordering/orderer.ts";
+import type { Delivery, Orderer, OrderingProtocol } from "../../ordering/orderer.ts";
 import type { Parameters } from "../../parameters.ts";
 import type { ExecutionClaim } from "../../wire/claim.ts";
 import { ExecProof, ExecSig } from "../../wire/peers/messages.ts";
-import type { Answered, Execution } from "../execution/executor.ts";
-import type { LateProofs } from "./late-proofs.ts";
-import { ENTRIES, type ResultComparison } from "./result-comparison.ts";
+import type { PartContext } from "../base/part-context.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
+import type { Answered, Execution, ReplyStyle } from "../execution/executor.ts";
+import { LateProofs, type ProofResponder } from "./late-proofs.ts";
+import { ENTRIES, ResultComparison, type ResultComparisonOptions } from "./result-comparison.ts";
 
-export interface ExecutionProofsOptions {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  /** Shares of peers are kept only for slots at most this far above the last executed slot. */
-  readonly window: number;
-  /** The last slot that the orderer has executed. Slots without commands are not reported by `onExecuted`. */
-  readonly executed: () => SequenceNumber;
-  /** The maximum number of entries in one slot. */
-  readonly entriesMax: number;
-  /** Called when this replica has combined a proof, so that the replies to the clients can be sent. */
-  readonly proven: (proof: ExecProof, answered: readonly Answered[]) => void;
-  /** Called when a peer's proof has arrived for requests whose clients may wait at this replica. */
-  readonly relay: (proof: ExecProof, waiting: readonly Answered[]) => void;
-  /** Times the waits for the proofs of this replica's own batches. */
-  readonly ownWait?: TimedWait | undefined;
-  /** Makes proofs again for repeated requests. It also gets every share that a peer sends. */
-  readonly late?: LateProofs | undefined;
-  /** Is told of shares and proofs for other results. */
-  readonly comparison?: ResultComparison | undefined;
+interface ProofsContext extends PartContext {
+  readonly replies: ReplyStyle;
+  readonly lastCalls?: ResultComparisonOptions["lastCalls"] | undefined;
+}
+
+interface ProofsParts {
+  readonly orderer: Pick<Orderer, "executed" | "proofWait">;
+  readonly responder: ProofResponder;
 }
 
 /** The most entries that one slot of this ordering can have. */
@@ -81,8 +65,14 @@ const RESENDS_PER_TICK_MAX = 64;
  * `tick` sends the share to the collectors of higher ranks.
  */
 export class ExecutionProofs {
+  /** Is told of shares and proofs for other results. */
   readonly comparison: ResultComparison | undefined;
-  readonly #options: ExecutionProofsOptions;
+  /** Makes proofs again for repeated requests. It also gets every share that a peer sends. */
+  readonly late: LateProofs | undefined;
+  readonly #context: ProofsContext;
+  readonly #parts: ProofsParts;
+  readonly #slotsBefore: number;
+  readonly #entriesMax: number;
   readonly #entries = new Map<number, Entry>();
   /** For each peer, the number of entries that have this peer as their `creator`. */
   readonly #createdByPeer = new Map<ReplicaId, number>();
@@ -90,9 +80,17 @@ export class ExecutionProofs {
   #executed: SequenceNumber = 0;
   #unprovenCount = 0;
 
-  constructor(options: ExecutionProofsOptions) {
-    this.#options = options;
-    this.comparison = options.comparison;
+  constructor(context: ProofsContext, { epoch: { slotsBefore } }: ExecutionState, parts: ProofsParts) {
+    const { faults, port, ordering, parameters, lastCalls } = context;
+    const hasProofs = context.replies === "proven";
+    const executed = (): SequenceNumber => slotsBefore + parts.orderer.executed;
+    this.#context = context;
+    this.#parts = parts;
+    this.#slotsBefore = slotsBefore;
+    this.#entriesMax = entriesMaxOf(ordering, faults.n, parameters);
+    this.comparison =
+      lastCalls && new ResultComparison({ faults, port, hasProofs, slotsBefore, executed, lastCalls });
+    this.late = hasProofs ? new LateProofs(context, parts.responder) : undefined;
   }
 
   /** Whether an executed entry has no proof yet. */
@@ -102,11 +100,6 @@ export class ExecutionProofs {
 
   proof(seq: SequenceNumber, entry: number): ExecProof | null {
     return this.#entries.get(seq * ENTRIES + entry)?.proof ?? null;
-  }
-
-  /** The object that makes a proof again when a client repeats a request for a receipt. */
-  get late(): LateProofs | undefined {
-    return this.#options.late;
   }
 
   /** The proof of an entry if this replica has combined it, and therefore verified it. */
@@ -128,19 +121,19 @@ export class ExecutionProofs {
     entry.execution = execution;
     entry.coordinator = delivery.coordinator;
     this.#unprovenCount += 1;
-    const { self, ownWait } = this.#options;
-    if (entry.coordinator === self) ownWait?.begin(delivery.seq, delivery.value.bytes.length);
+    if (entry.coordinator === this.#context.self)
+      this.#parts.orderer.proofWait?.begin(delivery.seq, delivery.value.bytes.length);
     const earlyProofs = entry.earlyProofs?.get(delivery.coordinator);
     if (earlyProofs !== undefined) this.#acceptProof(entry, delivery.coordinator, earlyProofs);
     entry.earlyProofs = null;
     const claim = claimOf(delivery.seq, delivery.entry, execution.root);
-    this.#options.jobs.certify(claim, (result) => {
+    this.#context.jobs.certify(claim, (result) => {
       if (result.type === "certified") this.#onCertified(entry, claim, result.share);
     });
   }
 
   onExecSig(from: ReplicaId, message: ExecSig): void {
-    const { port } = this.#options;
+    const { port } = this.#context;
     if (this.#isOutsideWindow(message)) return port.report(from, Misbehaviour.OutsideWatermarks);
     this.late?.onExecSig(from, message);
     const entry = this.#entryForPeer(from, message);
@@ -150,7 +143,7 @@ export class ExecutionProofs {
     const again = !entry.shares.add(from, message.root, message.share);
     // A peer that repeats its share, or sends it to a fallback collector, has missed the proof: the peer was
     // disconnected or has restarted.
-    const ours = entry.coordinator === this.#options.self;
+    const ours = entry.coordinator === this.#context.self;
     if (entry.proof !== null && entry.execution !== null && (again || !ours))
       return port.send(from, entry.proof);
     this.#combine(entry, message.seq, message.entry);
@@ -189,7 +182,7 @@ export class ExecutionProofs {
   retire(stable: SequenceNumber, keptSlots = 0): void {
     this.comparison?.retire(stable);
     const seq = stable - keptSlots;
-    this.#options.ownWait?.endUpTo(seq);
+    this.#parts.orderer.proofWait?.endUpTo(seq);
     for (const [key, entry] of this.#entries) {
       if (Math.floor(key / ENTRIES) > seq) continue;
       if (entry.execution !== null && entry.proof === null) this.#unprovenCount -= 1;
@@ -206,21 +199,21 @@ export class ExecutionProofs {
 
   #onCertified(entry: Entry, claim: ExecutionClaim, share: Uint8Array): void {
     entry.share = share;
-    entry.shares.add(this.#options.self, claim.root, share);
+    entry.shares.add(this.#context.self, claim.root, share);
     const { seq, root } = claim;
     this.#sendTo(entry.coordinator, new ExecSig({ seq, entry: claim.entry, root, share }));
     this.#combine(entry, seq, claim.entry);
   }
 
   #sendToNextCollector(entry: Entry, message: ExecSig): void {
-    const { f, n } = this.#options.faults;
+    const { f, n } = this.#context.faults;
     const rank = entry.age - 1;
     if (rank <= f) this.#sendTo((entry.coordinator + rank) % n, message);
-    else if ((rank & (rank - 1)) === 0) this.#options.port.broadcast(message);
+    else if ((rank & (rank - 1)) === 0) this.#context.port.broadcast(message);
   }
 
   #sendTo(collector: ReplicaId, message: ExecSig): void {
-    if (collector !== this.#options.self) this.#options.port.send(collector, message);
+    if (collector !== this.#context.self) this.#context.port.send(collector, message);
   }
 
   /**
@@ -228,7 +221,7 @@ export class ExecutionProofs {
    * replicas and to the clients. Before local execution the correct root is unknown.
    */
   #combine(entry: Entry, seq: SequenceNumber, index: number): void {
-    const { faults, jobs, port } = this.#options;
+    const { faults, jobs, port, observer } = this.#context;
     if (entry.proof !== null || entry.execution === null) return;
     const { root, answered } = entry.execution;
     const shares = entry.shares.acquire(root, faults.oneCorrect);
@@ -241,7 +234,8 @@ export class ExecutionProofs {
       entry.isCombinedHere = true;
       this.#storeProof(entry, proof);
       port.broadcast(proof);
-      this.#options.proven(proof, answered);
+      observer?.onProven(seq, index);
+      this.#parts.responder.onCollected(proof, answered);
     });
   }
 
@@ -250,16 +244,16 @@ export class ExecutionProofs {
    * faulty peer could otherwise stop the fallback with a forged one.
    */
   #acceptProof(entry: Entry, from: ReplicaId, proof: ExecProof): void {
-    const { n } = this.#options.faults;
+    const { n } = this.#context.faults;
     const rank = (from - entry.coordinator + n) % n;
     if (entry.proof !== null) return;
     const differs = entry.execution?.root !== proof.root;
     if (differs) this.comparison?.onOtherRoot(proof);
     if (rank > Math.max(0, entry.age - 1)) return;
     if (differs) {
-      return this.#options.port.report(from, Misbehaviour.WrongResult);
+      return this.#context.port.report(from, Misbehaviour.WrongResult);
     }
-    if (entry.waiting.length > 0) this.#options.relay(proof, entry.waiting);
+    if (entry.waiting.length > 0) this.#parts.responder.onProven(proof, entry.waiting);
     this.#storeProof(entry, proof);
   }
 
@@ -267,15 +261,16 @@ export class ExecutionProofs {
     entry.proof = proof;
     if (entry.execution === null) return;
     this.#unprovenCount -= 1;
-    if (entry.coordinator === this.#options.self) this.#options.ownWait?.end(proof.seq);
+    if (entry.coordinator === this.#context.self) this.#parts.orderer.proofWait?.end(proof.seq);
     // Releases the results, which can be large.
     entry.execution = { root: entry.execution.root, answered: [] };
     entry.waiting = NO_REQUESTS;
   }
 
   #isOutsideWindow({ seq, entry }: ExecSig | ExecProof): boolean {
-    const { window, entriesMax, executed } = this.#options;
-    return entry >= entriesMax || seq > Math.max(this.#executed, executed()) + window;
+    // Slots without commands are not reported to `onExecuted`.
+    const executed = Math.max(this.#executed, this.#slotsBefore + this.#parts.orderer.executed);
+    return entry >= this.#entriesMax || seq > executed + this.#context.parameters.orderWindow;
   }
 
   /**

@@ -1,18 +1,15 @@
-import type { Jobs } from "../../effects/jobs.ts";
-import type { Port } from "../../effects/port.ts";
 import { ShareCollection } from "../../effects/share-collection.ts";
 import { BoundedMap } from "../../kernel/containers/bounded-map.ts";
 import { isWithinShare } from "../../kernel/fair-share.ts";
-import type { FaultModel } from "../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
 import type { ExecutionClaim } from "../../wire/claim.ts";
-import { type Callers, Holdings } from "../../wire/clients/accounts.ts";
+import { Holdings } from "../../wire/clients/accounts.ts";
 import { identityOf } from "../../wire/clients/client-id.ts";
 import { requestLeaf } from "../../wire/clients/reply.ts";
 import { rootFromPath } from "../../wire/merkle.ts";
 import { ExecProof, ExecSig } from "../../wire/peers/messages.ts";
-import type { Hash } from "../../wire/value.ts";
+import type { PartContext } from "../base/part-context.ts";
 import type { Answered } from "../execution/executor.ts";
 import type { KeptReply } from "../state/retention/kept-replies.ts";
 
@@ -25,16 +22,11 @@ const ALL_LATE_PROOFS_MAX = 2 * LATE_PROOFS_MAX;
 /** The requests of which a replica remembers that they were repeated. */
 const REPEATED_MAX = 16_384;
 
-export interface LateProofsOptions extends Callers {
-  readonly self: ReplicaId;
-  readonly faults: FaultModel;
-  /** The outlet for effects: the driver sends the messages, sets the timers and writes the log records. */
-  readonly port: Port;
-  /** Asks the driver to sign claims and to combine shares, and calls back with each result. */
-  readonly jobs: Jobs;
-  readonly hash: Hash;
-  /** Called to send the proof, with their replies, to the clients of the waiting requests. */
-  readonly answer: (proof: ExecProof, waiting: readonly Answered[]) => void;
+/** Sends a proof, with their replies, to the clients of requests. */
+export interface ProofResponder {
+  onProven(proof: ExecProof, waiting: readonly Answered[]): void;
+  /** The same for a proof that this replica has combined as the entry's collector. */
+  onCollected(proof: ExecProof, answered: readonly Answered[]): void;
 }
 
 /** An entry whose proof this replica combines again. */
@@ -54,14 +46,16 @@ interface LateProof {
  * replica that was asked first gets enough shares.
  */
 export class LateProofs {
-  readonly #options: LateProofsOptions;
+  readonly #context: PartContext;
+  readonly #responder: ProofResponder;
   readonly #proofs = new BoundedMap<string, LateProof>(ALL_LATE_PROOFS_MAX);
   readonly #repeated = new BoundedMap<string, true>(REPEATED_MAX);
   #asked = new Holdings();
   #hasStartedAnyProof = false;
 
-  constructor(options: LateProofsOptions) {
-    this.#options = options;
+  constructor(context: PartContext, responder: ProofResponder) {
+    this.#context = context;
+    this.#responder = responder;
   }
 
   /** Resets the budget at the start of a status period. */
@@ -75,7 +69,7 @@ export class LateProofs {
    */
   ask(client: Digest, kept: KeptReply, needsProof: boolean): void {
     if (!needsProof && !this.#noteRepeat(client, kept)) return;
-    const caller = this.#options.callerOf?.(identityOf(client)) ?? identityOf(client);
+    const caller = this.#context.callerOf?.(identityOf(client)) ?? identityOf(client);
     if (!isWithinShare(this.#asked.counted(caller, 1), this.#asked.total + 1, ALL_LATE_PROOFS_MAX)) return;
 
     this.#asked.add(caller, 1);
@@ -84,9 +78,9 @@ export class LateProofs {
     const request = { client, timestamp, reply: null };
     // The share is sent again, because a peer drops shares for an entry until the client has asked that peer
     // too.
-    if (late.own !== null) this.#options.port.broadcast(late.own);
+    if (late.own !== null) this.#context.port.broadcast(late.own);
     if (late.proof === null) late.waiting.set(`${client}${timestamp}`, request);
-    else this.#options.answer(late.proof, [request]);
+    else this.#responder.onProven(late.proof, [request]);
   }
 
   onExecSig(from: ReplicaId, message: ExecSig): void {
@@ -103,7 +97,7 @@ export class LateProofs {
   }
 
   #beginProof(client: Digest, kept: KeptReply): LateProof {
-    const { self, hash, jobs, port } = this.#options;
+    const { self, hash, jobs, port } = this.#context;
     const { seq, entry, timestamp, results, path } = kept;
     const leaf = requestLeaf({ client, timestamp, digest: kept.request }, results, hash, kept.isJoined);
     const root = present(rootFromPath(leaf, kept, path, hash), "a kept reply has a path to its root");
@@ -127,7 +121,7 @@ export class LateProofs {
   }
 
   #combine(late: LateProof): void {
-    const { faults, jobs, answer } = this.#options;
+    const { faults, jobs } = this.#context;
     const { claim, shares, waiting } = late;
     const supporting = late.proof === null ? shares.acquire(claim.root, faults.oneCorrect) : null;
     if (supporting === null) return;
@@ -135,7 +129,7 @@ export class LateProofs {
     jobs.combineFrom(shares, claim, supporting, (aggregate) => {
       if (aggregate === null) return this.#combine(late);
       late.proof = new ExecProof({ ...claim, aggregate });
-      answer(late.proof, [...waiting.values()]);
+      this.#responder.onProven(late.proof, [...waiting.values()]);
       waiting.clear();
     });
   }

@@ -3,29 +3,28 @@ import { hasSession } from "../../wire/clients/client-id.ts";
 import { isStamped, RefusalCode, type Reply } from "../../wire/clients/reply.ts";
 import type { Request } from "../../wire/clients/request.ts";
 import type { ExecProof } from "../../wire/peers/messages.ts";
-import type { AgreedTime } from "../execution/time/agreed-time.ts";
+import type { ExecutionState } from "../execution/execution-state.ts";
 import type { ClientTable } from "../state/clients/client-table.ts";
-import type { EpochState } from "../state/members/epoch-state.ts";
 import type { KeptReply } from "../state/retention/kept-replies.ts";
 import type { ExecutionProofs } from "./execution-proofs.ts";
 
 type RequestName = Pick<Request, "client" | "timestamp" | "digest">;
 
 /** The parts of a replica from which a repeated request is answered. */
-interface ReplySources {
-  readonly clients: ClientTable;
+interface ReplyParts {
   readonly proofs: ExecutionProofs;
-  readonly time: AgreedTime;
-  readonly epoch: EpochState;
-  readonly reply: (reply: Reply) => void;
+  readonly responder: { send(reply: Reply): void };
 }
 
 /**
  * Answers a repeated request from the client table: with a proven reply if the proof is known, and with a
  * plain one. Returns the code with which the request must be refused instead, or null.
  */
-export function answerAgain(request: RequestName, parts: ReplySources): RefusalCode | null {
-  const { clients, proofs, reply, time, epoch } = parts;
+export function answerAgain(
+  request: RequestName,
+  { clients, time, epoch }: Pick<ExecutionState, "clients" | "time" | "epoch">,
+  { proofs, responder }: ReplyParts,
+): RefusalCode | null {
   const deferred = time.deferred
     .of(request.client)
     .find((each) => each.request.timestamp === request.timestamp);
@@ -44,10 +43,10 @@ export function answerAgain(request: RequestName, parts: ReplySources): RefusalC
   const needsProof = kept.results.some(isStamped) || kept.seq <= epoch.slotsBefore;
   const verified = proofs.verifiedProof(kept.seq, kept.entry);
   const proof = needsProof ? verified : proofs.proof(kept.seq, kept.entry);
-  if (proof !== null) reply(proven(request.client, kept, proof));
+  if (proof !== null) responder.send(proven(request.client, kept, proof));
   if (verified === null) proofs.late?.ask(request.client, kept, needsProof);
   // A proof received from a peer is unverified, so a plain reply is sent too: f + 1 of those also suffice.
-  reply(plain(request.client, kept));
+  responder.send(plain(request.client, kept));
   return null;
 }
 

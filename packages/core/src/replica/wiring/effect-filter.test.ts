@@ -6,8 +6,8 @@ import { EffectFilter } from "./effect-filter.ts";
 
 test("while a state is fetched, peers are asked for single slots only", () => {
   const effects: Effect[] = [];
-  let isFetching = true;
-  const outbox = new EffectFilter({ push: (effect) => void effects.push(effect) }, null, () => isFetching);
+  const upcalls = { isFetchingState: true };
+  const outbox = new EffectFilter({ push: (effect) => void effects.push(effect) }, null, upcalls);
   const port = new Port(outbox, 1);
   const ask = (): number => {
     effects.length = 0;
@@ -18,6 +18,6 @@ test("while a state is fetched, peers are asked for single slots only", () => {
     return effects.length;
   };
   expect(ask()).toBe(2);
-  isFetching = false;
+  upcalls.isFetchingState = false;
   expect(ask()).toBe(4);
 });

@@ -11,12 +11,12 @@ import type { MemoryCheck } from "../base/memory-check.ts";
 export class EffectFilter implements Outbox {
   readonly #outbox: Outbox;
   readonly #memory: MemoryCheck | null;
-  readonly #isFetching: () => boolean;
+  readonly #upcalls: { readonly isFetchingState: boolean };
 
-  constructor(outbox: Outbox, memory: MemoryCheck | null, isFetching: () => boolean) {
+  constructor(outbox: Outbox, memory: MemoryCheck | null, upcalls: { readonly isFetchingState: boolean }) {
     this.#outbox = outbox;
     this.#memory = memory;
-    this.#isFetching = isFetching;
+    this.#upcalls = upcalls;
   }
 
   push(effect: Effect): void {
@@ -26,7 +26,7 @@ export class EffectFilter implements Outbox {
       return this.#memory.certify(effect);
     if (type === "send" || type === "broadcast") {
       const { message } = effect;
-      if (message instanceof Pull && message.first < message.last && this.#isFetching()) return;
+      if (message instanceof Pull && message.first < message.last && this.#upcalls.isFetchingState) return;
     }
     this.#outbox.push(effect);
   }

@@ -1,8 +1,6 @@
-import type { Port } from "../../effects/port.ts";
-import type { Micros, SequenceNumber } from "../../kernel/ids.ts";
-import type { Transit } from "../../kernel/transit.ts";
+import type { SequenceNumber } from "../../kernel/ids.ts";
 import type { Batches, Orderer } from "../../ordering/orderer.ts";
-import type { HistoryObserver } from "../base/history-observer.ts";
+import type { PartContext } from "../base/part-context.ts";
 import { HELP_TIMER } from "../base/root-timers.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ClockReader } from "../clock/clock-reader.ts";
@@ -11,12 +9,7 @@ import type { ReadRouter } from "../reads/read-router.ts";
 import type { ExecutionProofs } from "../replies/execution-proofs.ts";
 
 /** The parts of a replica that have work to do after an event. */
-export interface PumpOptions {
-  readonly port: Port;
-  /** The time after which the shares of missing proofs are sent again. */
-  readonly helpDelay: Micros;
-  /** Tells whether a delay may be due to bytes in transit; absent if the driver measures nothing. */
-  readonly transit?: Transit | undefined;
+interface PumpParts {
   readonly orderer: Orderer;
   readonly batches: Batches;
   readonly checkpointer: Checkpointer;
@@ -24,16 +17,16 @@ export interface PumpOptions {
   readonly clock: ClockReader;
   readonly epochs: Epochs;
   readonly reads: ReadRouter;
-  readonly history: HistoryObserver | undefined;
 }
 
 /**
- * Does the work that an event has made possible, outside any call of an instance: settles checkpoints,
+ * Does the work that an event has made possible, outside any call of an instance: continues checkpoints,
  * proposes batches, passes the executed state to the parts that wait for it, and sets the timer for missing
  * proofs.
  */
 export class Pump {
-  readonly #parts: PumpOptions;
+  readonly #context: PartContext;
+  readonly #parts: PumpParts;
   /** Whether an entry has executed since the last {@link run}. */
   #hasExecuted = false;
   /**
@@ -43,7 +36,8 @@ export class Pump {
   #finishedSlot: SequenceNumber = 0;
   #isHelpTimerSet = false;
 
-  constructor(parts: PumpOptions) {
+  constructor(context: PartContext, parts: PumpParts) {
+    this.#context = context;
     this.#parts = parts;
   }
 
@@ -66,19 +60,19 @@ export class Pump {
 
   /** Runs after an event that may concern any part. */
   run(): void {
-    const { orderer, batches, checkpointer, proofs, clock, epochs, reads, history } = this.#parts;
+    const { orderer, batches, checkpointer, proofs, clock, epochs, reads } = this.#parts;
     this.#hasExecuted = false;
-    checkpointer.settle();
+    checkpointer.afterEvent();
     orderer.propose(batches);
     clock.poll();
     epochs.poll();
     this.#finishedSlot = orderer.executed;
-    history?.onFinished(this.#finishedSlot);
+    this.#context.history?.onFinished(this.#finishedSlot);
     reads.proceed();
     if (this.#isHelpTimerSet || !(proofs.waiting || checkpointer.waiting)) return;
     this.#isHelpTimerSet = true;
-    const { port, helpDelay, transit } = this.#parts;
-    port.setTimer(HELP_TIMER, Math.max(helpDelay, transit?.retryDelay ?? 0));
+    const { port, parameters, transit } = this.#context;
+    port.setTimer(HELP_TIMER, Math.max(parameters.pullDelay, transit?.retryDelay ?? 0));
   }
 
   /** Called when `HELP_TIMER` expires. Sends the shares of missing proofs again. */
@@ -86,6 +80,6 @@ export class Pump {
     this.#isHelpTimerSet = false;
     this.#parts.proofs.tick();
     this.#parts.epochs.help();
-    this.#parts.checkpointer.help();
+    this.#parts.checkpointer.onTimer(HELP_TIMER);
   }
 }

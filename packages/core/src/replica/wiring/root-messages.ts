@@ -13,23 +13,8 @@ import { Milestones } from "../../wire/peers/milestones.ts";
 import { CheckpointProof, CheckpointSig, Status } from "../../wire/peers/progress.ts";
 import { ResultsAnswer, ResultsAsk } from "../../wire/peers/result-messages.ts";
 import { FetchNodes, StateDeclined, StatePages } from "../../wire/peers/state-transfer.ts";
-import type { ClockWitness } from "../clock/clock-witness.ts";
-import type { RequestHandler } from "../intake/request-handler.ts";
-import type { TimedBatches } from "../intake/timed-batches.ts";
-import type { StatusExchange } from "../peers/status-exchange.ts";
-import type { ReadRouter } from "../reads/read-router.ts";
 import { isUnanimousMessage } from "../reads/unanimous/unanimous-reads.ts";
-import type { ExecutionProofs } from "../replies/execution-proofs.ts";
-
-/** The handlers of messages that are addressed to the replica itself and not to an instance. */
-export interface RootHandlers {
-  readonly proofs: ExecutionProofs;
-  readonly status: StatusExchange;
-  readonly handler: RequestHandler;
-  readonly reads: ReadRouter;
-  readonly witness: ClockWitness;
-  readonly timed: TimedBatches;
-}
+import type { ReplicaParts } from "./replica-parts.ts";
 
 const UNCHECKED_KINDS: ReadonlySet<unknown> = new Set<unknown>([
   ...[ExecSig, ExecProof, CheckpointSig, Status, Milestones],
@@ -53,11 +38,11 @@ export function rootChecks(faults: FaultModel, message: Message): readonly Check
 }
 
 /** Passes a message to its handler. The caller handles checkpoints, state transfer and milestones itself. */
-export function dispatchRoot(from: ReplicaId, message: Message, parts: RootHandlers): void {
+export function dispatchRoot(from: ReplicaId, message: Message, parts: ReplicaParts): void {
   if (message instanceof ExecSig) parts.proofs.onExecSig(from, message);
   else if (message instanceof ExecProof) parts.proofs.onExecProof(from, message);
-  else if (message instanceof ClockAsk) parts.witness.onAsk(from, message);
-  else if (message instanceof ClockAnswer) parts.timed.onAnswer(from, message);
+  else if (message instanceof ClockAsk) parts.clock.witness.onAsk(from, message);
+  else if (message instanceof ClockAnswer) parts.batches.timed.onAnswer(from, message);
   else if (message instanceof Forward) parts.handler.onForward(from, message);
   else if (message instanceof ResultsAsk) parts.proofs.comparison?.onAsk(from, message);
   else if (message instanceof ResultsAnswer) parts.proofs.comparison?.onAnswer(from, message);
