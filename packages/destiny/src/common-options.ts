@@ -44,8 +44,8 @@ export interface CommonOptions {
    */
   readonly onEpoch?: (clientJson: Record<string, unknown>) => void;
   /**
-   * Called with a warning for the operator: verifying replies will be slow on this machine, or a signing
-   * function or the renewal of a certificate has begun to fail.
+   * Called with a warning for the operator: verifying replies will be slow on this machine, a signing
+   * function or the renewal of a certificate has begun to fail, or `openSignIn` cannot reach the cluster.
    */
   readonly onWarning?: (message: string) => void;
 }

@@ -143,7 +143,8 @@ export type ErrorCode =
   | "NO_PROOF";
 
 /** The further members of a {@link DestinyError}. */
-interface ErrorDetails extends Pick<DestinyError, "refusal" | "versions" | "cursor" | "retryAfterMillis"> {
+interface ErrorDetails
+  extends Pick<DestinyError, "refusal" | "issue" | "versions" | "cursor" | "retryAfterMillis"> {
   readonly cause?: unknown;
   readonly mayHaveExecuted?: boolean;
 }
@@ -156,6 +157,11 @@ export class DestinyError extends Error {
   readonly mayHaveExecuted: boolean;
   /** The code and data with which the service has refused the call. */
   declare readonly refusal?: RefusalDetails;
+  /**
+   * With `BAD_ARGUMENT`, the first complaint of the schema, for a form to show. `path` names the member, as in
+   * `items[1].count`, and is empty for the whole value.
+   */
+  declare readonly issue?: { readonly path: string; readonly message: string };
   /** The versions that do not fit, if the code is `OTHER_VERSION`. */
   declare readonly versions?: VersionMismatch;
   /** The cursor of the event that a reader cannot read. */
@@ -216,7 +222,8 @@ function readDetails(cause: OperationFailedError): DestinyError | undefined {
   if (refusal !== undefined) return new DestinyError("SERVICE_FAILED", message, { cause, refusal });
   if (versions !== undefined) return new DestinyError("OTHER_VERSION", message, { cause, versions });
   const ofStore = readRefusal(message);
-  return ofStore === null ? undefined : new DestinyError(ofStore.code, ofStore.reason, { cause });
+  if (ofStore !== null) return new DestinyError(ofStore.code, ofStore.reason, { cause });
+  return cause.code === OutcomeCode.InvalidArguments ? schemaError(cause) : undefined;
 }
 
 /**
@@ -277,7 +284,6 @@ function describeLate({ sent }: DeadlineError): Described {
 
 function describeFailed({ code }: OperationFailedError): Described {
   if (code === OutcomeCode.Overloaded) return ["OVERLOADED", ": await some calls before you make more"];
-  if (code === OutcomeCode.InvalidArguments) return ["BAD_ARGUMENT", ""];
   if (code === OutcomeCode.Forbidden) return ["FORBIDDEN", ""];
   if (code === OutcomeCode.QuotaExceeded) return ["QUOTA_EXCEEDED", ""];
   return code === OutcomeCode.Malformed
@@ -344,6 +350,16 @@ const OTHERS: readonly (readonly [new (...args: never) => Error, Described])[] =
   [ConfigurationError, ["BAD_CONFIGURATION", ""]],
   [MalformedOperation, ["BAD_ARGUMENT", ""]],
 ];
+
+/** A message of `applySchema`: the function, the member if there is one, and the schema's complaint. */
+const SCHEMA_MESSAGE = /^\S+(?: of version \S+)?: (?:(?<path>\S+): )?(?<message>.+)$/s;
+
+/** The error for a value that its schema has refused. A reply has only a text, so `issue` is read from the cause's. */
+export function schemaError(cause: Error, text: string = cause.message): DestinyError {
+  const { path = "", message } = SCHEMA_MESSAGE.exec(cause.message)?.groups ?? {};
+  const details = message === undefined ? {} : { issue: { path, message } };
+  return new DestinyError("BAD_ARGUMENT", text, { cause, ...details });
+}
 
 /** The error for a wrong argument. */
 export function badArgument(message: string): DestinyError {

@@ -65,6 +65,18 @@ test("a schema reads the agreed time", async () => {
   await expect(shop.order(5)).rejects.toThrow("order: is past");
 });
 
+test("an error has the schema's own sentence, and the member that it is about", async () => {
+  const count = z.int().max(5, "We have five: order fewer.");
+  const order = z.object({ items: z.array(z.object({ count })) }, "Order something: anything.");
+  const shop = testService(serviceWith(order)).client("alice");
+  await expect(shop.order({ items: [{ count: 6 }] })).rejects.toMatchObject({
+    issue: { path: "items[0].count", message: "We have five: order fewer." },
+  });
+  await expect(shop.order()).rejects.toMatchObject({
+    issue: { path: "", message: "Order something: anything." },
+  });
+});
+
 test("a description has the JSON Schemas that the libraries give", () => {
   const shop = defineService({
     name: "shop",

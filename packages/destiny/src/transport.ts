@@ -12,7 +12,9 @@ import { sameBytes } from "@destiny/core/wire/clients/reply";
 import { type Answer, Call } from "./call.ts";
 import type { ConnectedUser } from "./connected-user.ts";
 import {
+  badArgument,
   DestinyError,
+  schemaError,
   toDestinyError,
   toErrorAfterReply,
   toErrorOfQuery,
@@ -194,7 +196,10 @@ export function checked(prepare: () => Operation): Operation {
   try {
     return prepare();
   } catch (error) {
-    if (error instanceof UnsealedError) throw new DestinyError("BAD_ARGUMENT", error.message);
+    if (error instanceof UnsealedError)
+      throw error.cause instanceof Error
+        ? schemaError(error.cause, error.message)
+        : badArgument(error.message);
     if (!(error instanceof TypeError)) throw error;
     throw new DestinyError("BAD_ARGUMENT", `${error.message}: pass what JSON can say`, { cause: error });
   }

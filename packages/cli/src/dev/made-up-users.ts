@@ -11,12 +11,13 @@ import {
 /** The name that the form suggests, and the user of the certificates that `destiny dev` writes. */
 export const FIRST_USER = "alice";
 
+const OUTAGE = "No replica answers, so the service's roles are unknown. This page keeps trying.";
 const HEADERS = {
   "Content-Type": "text/html; charset=utf-8",
   "Content-Security-Policy": "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'",
 };
 const STYLE = `:root { color-scheme: light dark; font: 16px/1.5 system-ui, sans-serif }
-form { display: grid; gap: 1rem; max-width: 22rem; margin: 3rem auto }
+main, form { display: grid; gap: 1rem } main { max-width: 22rem; margin: 3rem auto }
 h1, p, fieldset { margin: 0 } h1 { font-size: 1.6rem } label { display: block }
 fieldset, button, [name=user] { box-sizing: border-box; width: 100%; padding: .5rem .8rem; font: inherit;
   border: 1px solid #8886; border-radius: .5rem }
@@ -42,17 +43,18 @@ export class MadeUpUsers implements IdentityProvider {
     const { page = "", state = "" } = queryOf(request, ["page", "state"]);
     if (!this.#pages.includes(page)) throw signInRefused("Begin the sign-in on your project's page.");
     const title = `Sign in at ${html(this.#organisation)}`;
-    const boxes = (await this.#roles())
+    const roles = await this.#roles().catch(() => undefined);
+    if (roles === undefined)
+      return { status: 503, headers: { ...HEADERS, Refresh: "3" }, body: pageOf(title, `<p>${OUTAGE}</p>`) };
+    const boxes = roles
       .map(html)
       .map((role) => `<label><input type="checkbox" name="role" value="${role}" checked> ${role}</label>`);
-    const body = `<!doctype html><html lang="en"><title>${title}</title><style>${STYLE}</style>
-<meta name="viewport" content="width=device-width, initial-scale=1">
-<form action="${html(page)}"><h1>${title}</h1>
+    const form = `<form action="${html(page)}">
 <p>Make up a user. In production, the organisation's own login appears here.</p>
 <label>Name <input name="user" value="${FIRST_USER}" maxlength="64" required autofocus></label>
 <fieldset><legend>Roles</legend>${boxes.join("") || "The service declares no roles."}</fieldset>
 <input type="hidden" name="state" value="${html(state)}"><button>Continue</button></form>`;
-    return { status: 200, headers: HEADERS, body };
+    return { status: 200, headers: HEADERS, body: pageOf(title, form) };
   }
 
   finish(_attempt: Attempt, answer: URLSearchParams): Promise<Login> {
@@ -64,6 +66,12 @@ export class MadeUpUsers implements IdentityProvider {
     if (!subject) throw signInRefused("The user needs a name. Sign in again.");
     return { refreshToken, identify: async () => ({ subject, displayName: subject, roles }) };
   }
+}
+
+function pageOf(title: string, content: string): string {
+  return `<!doctype html><html lang="en"><title>${title}</title><style>${STYLE}</style>
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<main><h1>${title}</h1>${content}</main>`;
 }
 
 function html(text: string): string {

@@ -23,3 +23,17 @@ test("a query keeps its result when one listener replaces another, and ends with
   await turn();
   expect(open.size).toBe(0);
 });
+
+test("a query that begins during an outage says so while it loads", () => {
+  let opened: Subscriber | undefined;
+  const open = (subscriber: Subscriber) => {
+    opened = subscriber;
+    return () => {};
+  };
+  const { subscribe, getSnapshot } = new SubscribedQuery(open, ([value]) => value);
+  subscribe(() => {});
+  opened?.onStale?.(true);
+  expect(getSnapshot()).toEqual({ status: "loading", isStale: true });
+  opened?.onStale?.(false);
+  expect(getSnapshot()).toEqual({ status: "loading" });
+});

@@ -70,9 +70,7 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     };
     let latest: LiveSnapshot<T> = LOADING;
     let isStale = false;
-    const show = (): void => {
-      if (latest !== LOADING) this.#show(isStale ? { ...latest, isStale } : latest);
-    };
+    const show = (): void => this.#show(isStale ? { ...latest, isStale } : latest);
     const next = (outcome: Outcome): void => {
       latest = this.#snapshotOf(outcome);
       show();

@@ -8,8 +8,8 @@ export type LiveSnapshot<T> = (
   | { readonly status: "failed"; readonly value?: undefined; readonly error: DestinyError }
 ) & {
   /**
-   * True while the result or the service's refusal may be out of date, because the connection cannot follow the
-   * cluster. Absent otherwise, and while loading.
+   * True while the connection cannot follow the cluster, so that the result or the service's refusal may be out of
+   * date, or the first result does not come. Absent otherwise.
    */
   readonly isStale?: boolean;
 };

@@ -5,6 +5,9 @@ import type { ServiceChecks } from "@destiny/client/sealed/service-checks";
 import type { Transport } from "../transport.ts";
 import { callIn, refusalOfOperation } from "./call-refusals.ts";
 
+/** A live query that is held back for this long is told that the cluster cannot be reached. */
+const STALE_MILLIS = 3_000;
+
 interface Settings {
   readonly timing: ConstructorParameters<typeof HeldCalls>[0];
   readonly timeoutMillis: number;
@@ -41,25 +44,35 @@ export class CallGuard {
     });
   };
 
-  /** As `Transport.subscriptions`. A live query waits while the cluster cannot be reached. */
+  /** As `Transport.subscriptions`. A live query waits while the cluster cannot be reached, and is stale then. */
   readonly subscribe: NonNullable<Transport["subscriptions"]>["subscribe"] = (operation, subscriber) => {
     let end: (() => void) | undefined;
     let isEnded = false;
+    let isStale = false;
+    const late = new this.#settings.timing.Countdown(STALE_MILLIS, () => {
+      isStale = true;
+      subscriber.onStale?.(true);
+    });
     const begin = async (): Promise<void> => {
       const check = this.#checkOf(operation);
       await this.#held.run({ deadlineMillis: this.#settings.timeoutMillis }, async () => {
         check();
-        if (!isEnded) end = this.#transport.subscriptions?.subscribe(operation, subscriber);
+        if (isEnded) return;
+        late.stop();
+        if (isStale) subscriber.onStale?.(false);
+        end = this.#transport.subscriptions?.subscribe(operation, subscriber);
       });
     };
     const retry = (error: unknown): void => {
       if (isEnded) return;
-      if (error instanceof DeadlineError) begin().catch(retry);
-      else subscriber.end(error);
+      if (error instanceof DeadlineError) return void begin().catch(retry);
+      late.stop();
+      subscriber.end(error);
     };
     begin().catch(retry);
     return () => {
       isEnded = true;
+      late.stop();
       end?.();
     };
   };

@@ -56,5 +56,7 @@ export function withWhatHasLeft(error: unknown, operation: Uint8Array): unknown 
   const message = isHeldBack
     ? error.message.replace(notSent(null), notSent(call))
     : [error.message, leftWith(error.message, call) ?? []].flat().join(". ");
-  return message === error.message ? error : new DestinyError(error.code, message, { cause: error.cause });
+  if (message === error.message) return error;
+  const { code, cause, issue } = error;
+  return new DestinyError(code, message, { cause, ...(issue && { issue }) });
 }

@@ -50,6 +50,26 @@ async function afterBid() {
   return { tested, acme, globex, initech, price };
 }
 
+test("sealing a wrong content gives the schema's own sentence", async () => {
+  const { globex } = await afterBid();
+  const Count = sealed("count", z.int("Enter a whole number."));
+  await expect(sealingOf(globex).seal(Count, 0.5, { entry, readers })).rejects.toMatchObject({
+    code: "BAD_ARGUMENT",
+    issue: { path: "", message: "Enter a whole number." },
+  });
+});
+
+test("a call that is held back has the schema's own sentence", async () => {
+  const { price } = await afterBid();
+  const db = new Connection({ id: "", execute: vi.fn(), close: async () => undefined });
+  const bid = command(z.object({ id: z.string("Choose a tender."), price: Price }), () => null);
+  const service = defineService({ name: "one", initial: () => ({}), commands: { bid } });
+  await expect(service(db).bid({ id: 7 as never, price })).rejects.toMatchObject({
+    message: expect.stringContaining("Nothing was sent"),
+    issue: { path: "id", message: "Choose a tender." },
+  });
+});
+
 test("a service refuses a value of another writer, entry, field or role", async () => {
   const { tested, globex, initech, price } = await afterBid();
   const refused = (call: Promise<unknown>, text: string) =>

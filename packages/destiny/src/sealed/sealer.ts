@@ -16,7 +16,7 @@ import {
 } from "@destiny/core/service/values/declared/sealed-value";
 import { copyData, encodeData } from "@destiny/core/service/values/plain-data";
 import { applySchema, isSchema } from "@destiny/core/service/values/standard-schema";
-import { badArgument, DestinyError, hasCode, toDestinyError } from "../errors.ts";
+import { badArgument, DestinyError, hasCode, schemaError, toDestinyError } from "../errors.ts";
 import { refusalOf } from "./call-refusals.ts";
 import type { Opened, Sealing, SealOptions } from "./types.ts";
 
@@ -46,7 +46,7 @@ export class Sealer implements Sealing {
       copy = copyData(content, ["content"]);
       applySchema(schema.content, copyData(copy, ["content"]), schema.name);
     } catch (error) {
-      throw badArgument((error as Error).message);
+      throw schemaError(error as Error);
     }
     const { length } = encodeData(copy, ["content"]);
     if (length > schema.maxBytes)

@@ -2,6 +2,7 @@ import { fromHex } from "@destiny/core/wire/hex";
 import type { CommonOptions } from "../../common-options.ts";
 import { DestinyError } from "../../errors.ts";
 import { type ClusterSource, connectWith, gatewayAddressOf } from "../connect.ts";
+import { errorForUser } from "./outage.ts";
 import { signWith } from "./page-key.ts";
 import { SharedSignIn } from "./shared-sign-in.ts";
 import type { SignIn } from "./types.ts";
@@ -29,6 +30,8 @@ export function openSignIn(source: ClusterSource, options: SignInOptions): SignI
   const { gateway, gateways = gateway, ...common } = options;
   return new SharedSignIn(gatewayAddressOf(gateway).replace(/\/*$/, "/"), (pageKey, user, opener) => {
     const key = { publicKey: fromHex(pageKey.id), sign: (message: Uint8Array) => signWith(pageKey, message) };
-    return connectWith(source, { ...common, ...user, gateways, key }, opener);
+    return connectWith(source, { ...common, ...user, gateways, key }, opener).catch((error: unknown) => {
+      throw errorForUser(error, common.onWarning);
+    });
   });
 }
