@@ -3,7 +3,7 @@ import type { ReplyStyle } from "@destiny/core/replica/execution/executor";
 import { quotaOf } from "@destiny/node/genesis/quota";
 import type { RestoreDecisions } from "@destiny/operator/export/restore-decisions";
 import { readAccessFile } from "@destiny/operator/init/access-file";
-import type { ClusterTerms } from "@destiny/operator/init/init-cluster";
+import type { ClusterTerms } from "@destiny/operator/init/first-genesis";
 import { type Command, Option } from "commander";
 import { UsageError } from "../output/failure.ts";
 import { note } from "../output/print.ts";

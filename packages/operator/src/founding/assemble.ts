@@ -4,13 +4,9 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
-import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { faultsOf } from "@destiny/node/genesis/check-genesis";
-import { withNames } from "@destiny/node/genesis/client-names";
-import { foundingTermsOf } from "@destiny/node/genesis/founding-data";
-import { GENESIS_FORMAT, type Genesis, type GenesisClientPolicy } from "@destiny/node/genesis/genesis";
-import { auditorServersFor, firstHistory } from "@destiny/node/genesis/history-readers";
-import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
+import type { Genesis } from "@destiny/node/genesis/genesis";
+import { auditorServersFor } from "@destiny/node/genesis/history-readers";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
 import { fitsList, withSeats } from "../changes/seats.ts";
@@ -19,9 +15,9 @@ import type { RestoredExport } from "../export/restore.ts";
 import { openExport, termsAfter } from "../export/restore.ts";
 import type { RestoreDecisions } from "../export/restore-decisions.ts";
 import { resolveAccessRules } from "../init/access-file.ts";
-import { type ClusterTerms, plannedParameters, writePublicFiles } from "../init/init-cluster.ts";
+import { type ClusterTerms, firstGenesis } from "../init/first-genesis.ts";
+import { plannedParameters, writePublicFiles } from "../init/init-cluster.ts";
 import { checkEmpty, writeNewFolder } from "../init/new-folder.ts";
-import { pinnedDigestOf } from "../init/pinned-program.ts";
 import { type ExportChoice, verifyState } from "./first-state.ts";
 import { administratorsIn, checkShareKeys, type Founder, readFounders } from "./founding-cards.ts";
 import { withOrganisations } from "./organisations.ts";
@@ -105,33 +101,22 @@ function thresholdAfter({ genesis, later }: RestoredExport, founders: Founders):
 }
 
 function genesisOf(founders: Founders, plan: AssemblyPlan, start: EpochStart | undefined): Genesis {
-  const { name = "destiny", admission = [], service, founding } = plan;
   const [{ protocol }] = founders;
   const parameters = plannedParameters(protocol, founders.length, plan);
   const faults = faultsOf(protocol, founders.length, parameters.slowReplicas);
   const seats = founders.map(({ seat }) => seat);
-  const gateways = seats.map(({ gatewayKey }) => gatewayKey);
-  const keys: GenesisClientPolicy =
-    admission === "anyone"
-      ? anyoneExcept(plan.removedClients)
-      : { type: "list", clients: [...new Set([...gateways, ...admission])] };
-  const withoutMembers: Genesis = {
-    format: GENESIS_FORMAT,
-    name,
-    protocol,
-    parameters,
-    ...foundingTermsOf(founding, parameters),
-    start,
-    replicas: [],
-    service: service && { name: service.name, version: service.version },
-    programDigest: plan.pinProgram !== false && plan.program ? pinnedDigestOf(plan.program) : undefined,
-    administrators: administratorsFor(founders, faults, plan.threshold),
-    schemes: emptySchemes(founders[0], faults),
-    history: firstHistory(plan.history),
-    sealingKeys: plan.sealingKeys,
-    admission: withIssuers(withNames(keys, plan.clientNames), plan.issuers),
-  };
-  checkIssuerNames(withoutMembers.admission);
+  const withoutMembers = firstGenesis(
+    { ...plan, pinProgram: plan.pinProgram !== false },
+    {
+      protocol,
+      parameters,
+      start,
+      replicas: [],
+      schemes: emptySchemes(founders[0], faults),
+      administrators: administratorsFor(founders, faults, plan.threshold),
+      ownClients: seats.map(({ gatewayKey }) => gatewayKey),
+    },
+  );
   const genesis = withSeats(withoutMembers, seats);
   const access = plan.access && resolveAccessRules(plan.access, genesis, refuseDefaultClient);
   const auditorServers = auditorServersFor(

@@ -10,7 +10,7 @@ import { collectIssuers, issuersOf } from "@destiny/node/genesis/issuers";
 import { type KeyKind, keysIn, type ListedKey } from "@destiny/node/genesis/key-list";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
 import { keysOfSeat } from "../changes/seats.ts";
-import type { ClusterTerms } from "../init/init-cluster.ts";
+import type { ClusterTerms } from "../init/first-genesis.ts";
 import type { Founder } from "./founding-cards.ts";
 
 /**

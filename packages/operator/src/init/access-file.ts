@@ -1,6 +1,5 @@
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { fromHex } from "@destiny/core/wire/hex";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey } from "@destiny/node/configuration/key-files";
@@ -8,7 +7,6 @@ import { readJsonFile } from "@destiny/node/files/json-file";
 import { ANYONE, accessShape } from "@destiny/node/genesis/access-rules";
 import type { Genesis, GenesisAccessRule } from "@destiny/node/genesis/genesis";
 import { z } from "zod";
-import type { DealtCluster } from "./deal.ts";
 
 /** The word that stands for the keys of all gateways in an access rule. */
 const GATEWAYS = "gateways";
@@ -41,19 +39,6 @@ export function readAccessFile(path: string, note?: (line: string) => void): rea
       );
   }
   return rules;
-}
-
-/** Adds the access rules to the genesis of a new cluster, with keys in place of the clients' names. */
-export function withAccessRules(
-  cluster: DealtCluster,
-  rules: readonly GenesisAccessRule[] | undefined,
-): DealtCluster {
-  if (rules === undefined) return cluster;
-  const { genesis, clientSeed } = cluster;
-  return {
-    ...cluster,
-    genesis: { ...genesis, access: resolveAccessRules(rules, genesis, () => fromHex(clientSeed)) },
-  };
 }
 
 /** Whether the cluster in a folder was made with these rules. */

@@ -185,7 +185,7 @@ async function drawShareKeys(
  */
 function writeEmbeddedSigner(folder: string, { purpose, kinds }: KeyPlan, commit: ShareKeyPair): SignerEntry {
   const identity = drawKeyPair();
-  const bootEpoch = randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
+  const bootEpoch = drawBootEpoch();
   createSignerDirectory(join(folder, purpose.cluster === null ? FILES.unboundSigner : FILES.signer), {
     preamble: { cluster: digestOfHex(purpose.cluster ?? NO_CLUSTER), configuration: 0 },
     ...UNBOUND,
@@ -220,7 +220,18 @@ async function copySignerCard(
   return entryOfSigner(card);
 }
 
-/** An Ed25519 seed and its public key. */
-function drawKeyPair(): { readonly secret: string; readonly publicKey: string } {
+/** An Ed25519 seed and its public key, in hex. */
+export interface KeyPair {
+  readonly secret: string;
+  readonly publicKey: string;
+}
+
+/** Draws an Ed25519 key. */
+export function drawKeyPair(): KeyPair {
   return generateListKey(randomBytes);
+}
+
+/** Draws the boot epoch of a new embedded signer. */
+export function drawBootEpoch(): number {
+  return randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
 }

@@ -7,8 +7,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { NEWEST_FEATURE_LEVEL, OLDEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { newClusterParameters, type Parameters } from "@destiny/core/parameters";
-import type { ServiceId } from "@destiny/core/service/interface/service";
-import type { Json } from "@destiny/core/service/values/canonical-json";
+import { fromHex } from "@destiny/core/wire/hex";
 import type { BlsBackend } from "@destiny/crypto/bls/backend";
 import { openBls } from "@destiny/crypto/bls/open";
 import type { SchemeKeys } from "@destiny/crypto/certificates/keys";
@@ -29,18 +28,9 @@ import { createTokenFile } from "@destiny/node/configuration/token-file";
 import { ignoreFolder } from "@destiny/node/files/git-ignore";
 import { toJsonText, writeNewFile } from "@destiny/node/files/secret-file";
 import { checkParametersFit, faultsOf, protocolOf } from "@destiny/node/genesis/check-genesis";
-import { namesIn, withNames } from "@destiny/node/genesis/client-names";
+import { namesIn } from "@destiny/node/genesis/client-names";
 import { describeCluster } from "@destiny/node/genesis/describe-cluster";
-import {
-  type ClientNames,
-  type Genesis,
-  type GenesisAccessRule,
-  type IssuingKeys,
-  instanceCountOf,
-  preambleOf,
-} from "@destiny/node/genesis/genesis";
-import { firstHistory, type HistoryChoice } from "@destiny/node/genesis/history-readers";
-import { checkIssuerNames, withIssuers } from "@destiny/node/genesis/issuers";
+import { type Genesis, instanceCountOf, preambleOf } from "@destiny/node/genesis/genesis";
 import { protocolFileOf } from "@destiny/node/genesis/own-protocol";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { mergeSealingKeys } from "@destiny/node/genesis/sealing-keys";
@@ -49,40 +39,25 @@ import type { EpochStart } from "@destiny/runtime/program/epoch-terms";
 import { isSameService } from "@destiny/runtime/program/program";
 import { TRANSLATIONS_FILE } from "@destiny/runtime/realm/translations";
 import { createSignerDirectory } from "@destiny/signer/folder/signer-directory";
-import { withAccessRules } from "./access-file.ts";
-import { type DealtCluster, type DealtReplica, dealCluster, withAdministrators } from "./deal.ts";
+import { resolveAccessRules } from "./access-file.ts";
+import { type DealtReplica, dealKeys } from "./deal.ts";
+import { drawKeyPair } from "./draw-keys.ts";
+import { type ClusterTerms, DEFAULT_NAME, firstGenesis } from "./first-genesis.ts";
 import { checkEmpty, writeNewFolder } from "./new-folder.ts";
-import { pinnedDigestOf } from "./pinned-program.ts";
 
 /** Largest cluster whose certificates are lists of signatures unless the plan says otherwise. */
 export const LIST_REPLICAS_MAX = 9;
 
 /** The specification of a new cluster. Every optional field has a default. */
-export interface ClusterPlan {
+export interface ClusterPlan extends ClusterTerms {
   /** If absent, as many as `defaultReplicas` gives for the protocol. */
   readonly replicas?: number | undefined;
   /** The folder to create. An existing folder must be empty. */
   readonly directory: string;
   /** `DEFAULT_PROTOCOL` if absent. */
   readonly protocol?: string | undefined;
-  readonly name?: string | undefined;
-  /** The id of the replicated service. If given, replicas refuse to start with any other service. */
-  readonly service?: ServiceId | undefined;
-  /**
-   * The service's program, which is recorded in each replica's folder. The default is the built-in key-value
-   * store.
-   */
-  readonly program?: string | undefined;
-  /** Whether `program` runs outside its realm, as `describeFirstProgram` tells. */
-  readonly isOutsideRealm?: boolean | undefined;
-  /** Whether the versions in `program` share their globals, as `describeFirstProgram` tells. */
-  readonly sharesGlobals?: boolean | undefined;
   /** The translated modules of `program`, as `describeFirstProgram` gives them. They shorten the first start. */
   readonly translations?: string | undefined;
-  /** Whether the genesis names the digest of `program`, so that no replica starts with other code. */
-  readonly pinProgram?: boolean | undefined;
-  /** The value that the service's function `initial` gets. The genesis holds this value. */
-  readonly founding?: Json | undefined;
   /** Host of each replica, `{i}` standing for its id; `127.0.0.1` if absent. */
   readonly hostTemplate?: string | undefined;
   /** First port on each host; if absent, free ones are found on this machine, and 7100 is taken on others. */
@@ -100,34 +75,13 @@ export interface ClusterPlan {
   readonly relayOnly?: boolean | undefined;
   /** For a cluster on one machine: draws a token into the cluster's folder, with which all gateways execute plain requests. */
   readonly drawsToken?: boolean | undefined;
-  /**
-   * Who may submit: anyone, or the default client, the gateways and these Ed25519 keys in hex; no
-   * further key if absent.
-   */
-  readonly admission?: "anyone" | readonly string[] | undefined;
-  /** Who reads the history; only the administrators if absent. */
-  readonly history?: HistoryChoice | undefined;
-  /** The names under which the service knows keys. */
-  readonly clientNames?: ClientNames | undefined;
-  /** The organisations that certify keys by themselves, with their issuing keys. */
-  readonly issuers?: IssuingKeys | undefined;
-  /** The keys for which writers seal values. */
-  readonly sealingKeys?: Genesis["sealingKeys"];
   /** For a cluster on one machine: draws a sealing key for each name into the cluster's folder. */
   readonly drawsSealingKeys?: boolean | undefined;
-  /** The keys, in hex, that a cluster which admits anyone excludes. */
-  readonly removedClients?: readonly string[] | undefined;
-  /**
-   * Access rules of the key-value store, as `readAccessFile` returns them. Without them, every client may
-   * read and write every key.
-   */
-  readonly access?: readonly GenesisAccessRule[] | undefined;
   /**
    * The public keys that approve changes, and how many of them must. If absent, one key is drawn and written
    * to `admin.key`.
    */
   readonly administrators?: Genesis["administrators"];
-  readonly parameters?: Partial<Parameters> | undefined;
   /** Kinds of certificates; if absent, lists of signatures in small clusters, else BLS. */
   readonly schemes?: Partial<Record<"commits" | "replies", SchemeKeys["kind"]>> | undefined;
   readonly logLevel?: LogLevel | undefined;
@@ -138,29 +92,6 @@ export interface ClusterPlan {
     | { readonly at: EpochStart; write(directories: readonly string[], genesis: Genesis): Promise<void> }
     | undefined;
 }
-
-/**
- * The settings of a new cluster that do not depend on how its keys are made: its service, its data and its
- * clients.
- */
-export type ClusterTerms = Pick<
-  ClusterPlan,
-  | "name"
-  | "service"
-  | "program"
-  | "isOutsideRealm"
-  | "sharesGlobals"
-  | "pinProgram"
-  | "founding"
-  | "admission"
-  | "clientNames"
-  | "issuers"
-  | "sealingKeys"
-  | "history"
-  | "removedClients"
-  | "access"
-  | "parameters"
->;
 
 /** A cluster that was made. */
 export interface InitialCluster {
@@ -182,12 +113,12 @@ export async function initCluster(
 ): Promise<InitialCluster> {
   const directory = resolve(plan.directory);
   checkEmpty(directory);
-  const dealt = await dealKeysAndAddresses(plan, log);
-  let { genesis } = dealt.cluster;
+  const dealt = await dealCluster(plan, log);
+  let { genesis } = dealt;
   await writeNewFolder(directory, CLUSTER_FILES.genesis, async (draft) => {
     if (plan.drawsToken) createTokenFile(join(draft, CLUSTER_FILES.token));
     if (plan.drawsSealingKeys) genesis = await withLocalSealingKeys(genesis, draft);
-    await writeCluster(draft, { ...dealt, cluster: { ...dealt.cluster, genesis } }, plan, signal);
+    await writeCluster(draft, { ...dealt, genesis }, plan, signal);
     const stores = genesis.replicas.map(({ id }) => join(draft, replicaFolderName(id), FILES.data));
     await plan.start?.write(stores, genesis);
   });
@@ -195,16 +126,18 @@ export async function initCluster(
   return { directory, genesis, replicaDirectories };
 }
 
-interface DealtKeysAndAddresses {
-  readonly cluster: DealtCluster;
+/** A new cluster with all its secrets. The seeds are in hex. */
+interface DealtCluster {
+  readonly genesis: Genesis;
   readonly addresses: readonly ReplicaAddresses[];
+  readonly replicas: readonly DealtReplica[];
+  readonly clientSeed: string;
+  /** Absent if the plan names the administrators. */
+  readonly adminSeed: string | undefined;
 }
 
-async function dealKeysAndAddresses(
-  plan: ClusterPlan,
-  log: (line: string) => void,
-): Promise<DealtKeysAndAddresses> {
-  const { protocol = DEFAULT_PROTOCOL, name = "destiny", admission = [], schemes } = plan;
+async function dealCluster(plan: ClusterPlan, log: (line: string) => void): Promise<DealtCluster> {
+  const { protocol = DEFAULT_PROTOCOL, name = DEFAULT_NAME, schemes } = plan;
   const { replicas: n = defaultReplicas(protocol) } = plan;
   const parameters = plannedParameters(protocol, n, plan);
   const hosts = hostsOf(plan.hostTemplate ?? "127.0.0.1", n);
@@ -215,41 +148,27 @@ async function dealKeysAndAddresses(
     status: plan.status,
   });
   const kinds = { ...defaultSchemes(n), ...schemes };
-  const dealPlan = {
-    name,
+  const usesBls = Object.values(kinds).some((kind) => kind !== "list");
+  const { members, client, replicas } = await withBlsBackend(usesBls ? log : () => undefined, (backend) =>
+    dealKeys({ name, protocol, parameters, addresses, schemes: kinds }, backend),
+  );
+  const administrator = drawKeyPair();
+  const described = firstGenesis(plan, {
+    ...members,
     protocol,
     parameters,
-    addresses,
-    schemes: kinds,
-    admitted: admission,
-    service: plan.service,
-    founding: plan.founding,
-    removed: plan.removedClients,
-  };
-  const usesBls = Object.values(kinds).some((kind) => kind !== "list");
-  const cluster = await withBlsBackend(usesBls ? log : () => undefined, async (backend) =>
-    withAdministrators(
-      withAccessRules(await dealCluster(dealPlan, backend), plan.access),
-      plan.administrators,
-    ),
-  );
-  const protocolFile = protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas);
-  const programDigest = plan.pinProgram && plan.program && pinnedDigestOf(plan.program);
-  const history = firstHistory(plan.history);
-  const genesis = {
-    ...cluster.genesis,
-    admission: withIssuers(withNames(cluster.genesis.admission, plan.clientNames), plan.issuers),
-    ...(history && { history }),
-    ...(plan.sealingKeys && { sealingKeys: plan.sealingKeys }),
-    ...(protocolFile && { protocolFile }),
-    ...(programDigest && { programDigest }),
-    ...(plan.start && { start: plan.start.at }),
-  };
-  checkIssuerNames(genesis.admission);
+    ownClients: [client.publicKey, ...members.replicas.map(({ gatewayKey }) => gatewayKey)],
+    administrators: plan.administrators ?? { keys: [administrator.publicKey], threshold: 1 },
+    protocolFile: protocolFileOf(protocolOf(protocol), n, parameters.slowReplicas),
+    start: plan.start?.at,
+  });
+  const access = plan.access && resolveAccessRules(plan.access, described, () => fromHex(client.secret));
+  const genesis = { ...described, ...(access && { access }) };
   // Validate the genesis now, as every replica will at startup.
   await loadNamedProtocol(protocol);
   parseGenesis(genesis);
-  return { cluster: { ...cluster, genesis }, addresses };
+  const adminSeed = plan.administrators === undefined ? administrator.secret : undefined;
+  return { genesis, addresses, replicas, clientSeed: client.secret, adminSeed };
 }
 
 /**
@@ -318,12 +237,11 @@ async function withBlsBackend<T>(
 
 async function writeCluster(
   directory: string,
-  { cluster, addresses }: DealtKeysAndAddresses,
+  { genesis, addresses, replicas, clientSeed, adminSeed }: DealtCluster,
   plan: ClusterPlan,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const { logLevel = "info", origins = [], relayOnly, service, program, hostTemplate, translations } = plan;
-  const { genesis, replicas, clientSeed, adminSeed } = cluster;
   const tokenFile = plan.drawsToken ? join("..", CLUSTER_FILES.token) : undefined;
   const genesisText = toJsonText(genesis);
   ignoreFolder(directory);
