@@ -242,7 +242,7 @@ export default {
     },
     {
       name: "no-import-of-build-output",
-      comment: 'Sources import sources: the "source" condition of the exports map leads there.',
+      comment: "Sources import sources, to which the exports of the packages lead.",
       severity: "error",
       from: { path: "/src/" },
       to: { path: "^(packages|lab|examples|tests)/.*/dist/" },

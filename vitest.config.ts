@@ -10,9 +10,6 @@ const COSTLY = ["{packages,lab}/*/src/**/*.{slow,soak}.test.ts"];
 /** Only a hang reaches this limit, also on a slow and busy machine. */
 const HANG_MS = 1_200_000;
 
-/** Unit tests run from the sources: the "source" condition of every package's exports leads there. */
-const FROM_SOURCES = { resolve: { conditions: ["source"] }, ssr: { resolve: { conditions: ["source"] } } };
-
 const OF_UNITS = {
   // Vitest leaves one processor free, which is half of a small machine.
   maxWorkers: "100%",
@@ -23,13 +20,17 @@ const OF_UNITS = {
   sequence: { setupFiles: "list" as const },
 };
 
-/** Tests of real processes use the built packages, as those processes do. */
+/** Tests of real processes run from the sources too, and start the built programs. */
 const OF_CLUSTERS = {
   // A cluster often waits for one process or a timer, and the other files use that time.
   maxWorkers: 3,
   maxConcurrency: 2,
-  server: { deps: { external: [/\/dist\//] } },
-  setupFiles: ["tests/support/runner/cluster-worker.ts", "tests/support/runner/port-range.ts"],
+  server: { deps: { external: [/\/dist\//, /\/(packages|lab)\/[a-z]+\/src\//] } },
+  setupFiles: [
+    "tools/typescript-sources.mjs",
+    "tests/support/runner/cluster-worker.ts",
+    "tests/support/runner/port-range.ts",
+  ],
   // They begin when the unit tests, which keep all processors busy, have ended.
   sequence: { groupOrder: 1, setupFiles: "list" as const },
 };
@@ -51,10 +52,9 @@ export default defineConfig({
     projects: [
       {
         extends: true,
-        ...FROM_SOURCES,
         test: { name: "quick", include: ["{packages,lab}/*/src/**/*.test.ts"], exclude: COSTLY, ...OF_UNITS },
       },
-      { extends: true, ...FROM_SOURCES, test: { name: "slow", include: COSTLY, ...OF_UNITS } },
+      { extends: true, test: { name: "slow", include: COSTLY, ...OF_UNITS } },
       {
         extends: true,
         test: { name: "clusters", include: ["{tests,examples}/**/*.test.ts"], ...OF_CLUSTERS },

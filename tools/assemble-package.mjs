@@ -37,7 +37,7 @@ function announceBuild() {
   }
 }
 
-/** Workspaces import one another by name, which only a checkout knows: here they lie side by side. */
+/** Declarations import other workspaces by name, which only a checkout knows: here they lie side by side. */
 function withRelativeImports(text, folder) {
   return text.replaceAll(otherTree, "").replaceAll(importedPackage, (_, quote, name, path) => {
     const target = relative(folder, join(lib, name, "dist", `${path}.js`)).replaceAll(sep, posix.sep);
@@ -47,15 +47,17 @@ function withRelativeImports(text, folder) {
 
 /** Built for this checkout alone: source maps, and what the compiler remembers. */
 const leftOut = /\.map$|\.tsbuildinfo$/;
-/** Bundled in browser.js; only their types are needed. */
-const bundled = /^browser\/.*\.js$/;
+
+/** tsc does not remove the declarations of a source that was deleted. */
+const isStale = (path) =>
+  path.endsWith(".d.ts") && !existsSync(path.replace(/(.*)dist(.+)\.d\.ts$/, "$1src$2.ts"));
 
 function addBuilt(name) {
   const from = join(root, placeOf(name), "dist");
   for (const entry of readdirSync(from, { recursive: true, withFileTypes: true })) {
     if (!entry.isFile() || leftOut.test(entry.name)) continue;
     const source = join(entry.parentPath, entry.name);
-    if (name === "destiny" && bundled.test(relative(from, source).replaceAll(sep, posix.sep))) continue;
+    if (isStale(source)) continue;
     const target = join(lib, name, "dist", relative(from, source));
     mkdirSync(dirname(target), { recursive: true });
     if (!/\.(js|d\.ts)$/.test(entry.name)) {

@@ -25,7 +25,7 @@ export async function bundleRealm() {
   await build({
     input: pathOf("src/realm/inside/main.ts"),
     platform: "node",
-    resolve: { conditionNames: ["source", "import"] },
+    resolve: { conditionNames: ["import"] },
     plugins: [sharing],
     transform: { target: "node26" },
     checks: { pluginTimings: false },

@@ -3,8 +3,6 @@
 import { fileURLToPath } from "node:url";
 import { startVitest } from "vitest/node";
 
-const conditions = ["source"];
-
 async function run({ file, pattern, env }) {
   // Vitest starts a new worker process for each run, and the worker inherits these variables.
   Object.assign(process.env, env);
@@ -28,11 +26,7 @@ async function run({ file, pattern, env }) {
       testTimeout: 0,
       hookTimeout: 0,
     },
-    {
-      root: fileURLToPath(new URL("../", import.meta.url)),
-      resolve: { conditions },
-      ssr: { resolve: { conditions } },
-    },
+    { root: fileURLToPath(new URL("../", import.meta.url)) },
   );
   const modules = vitest.state.getTestModules();
   const errors = [...modules.flatMap((module) => module.errors()), ...vitest.state.getUnhandledErrors()];

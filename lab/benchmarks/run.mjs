@@ -2,7 +2,6 @@
 import { spawn, spawnSync } from "node:child_process";
 import { fileURLToPath } from "node:url";
 
-const SOURCES = ["--conditions=source"];
 const MANY_CLIENTS = ["--max-semi-space-size=64"];
 
 /** What each benchmark measures, and its options for Node. */
@@ -13,7 +12,7 @@ const BENCHMARKS = {
   ],
   attachments: ["memory, limited links, restarts and checkpoints with attachments"],
   builds: ["the main loads of several benchmarks, compared with another build", MANY_CLIENTS],
-  "catch-up": ["a replica that fetches a large state, with one thread and with more", SOURCES],
+  "catch-up": ["a replica that fetches a large state, with one thread and with more"],
   counts: ["the JavaScript calls, system calls and bytes of one command"],
   crypto: ["signatures and certificates"],
   engine: ["the simulator's queue of events"],
@@ -30,7 +29,7 @@ const BENCHMARKS = {
   peers: ["puts and gets, compared with etcd or another build"],
   prices: ["operations whose count of work does not match their time or memory"],
   sim: ["the speed at which a large cluster is simulated", ["--max-old-space-size=8000"]],
-  state: ["memory, restarts and checkpoints with a large state", SOURCES],
+  state: ["memory, restarts and checkpoints with a large state"],
   tables: ["measures nothing: writes the tables of the README and the manual from the records"],
   upkeep: ["an import, a restart and an export, compared with another build"],
   workloads: ["Kubernetes, watches and reads, compared with etcd or another build"],

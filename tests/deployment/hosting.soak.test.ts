@@ -56,7 +56,7 @@ withNamespaces(
 
 withNamespaces("process 1 ends itself although a thread is blocked", () => {
   const program = `import { read } from "node:fs";
-    import { endProcess } from "${new URL("node/dist/process/end-process.js", PACKAGES)}";
+    import { endProcess } from "${new URL("node/src/process/end-process.ts", PACKAGES)}";
     read(0, () => undefined);
     console.log("pid", process.pid);
     await endProcess(1);`;

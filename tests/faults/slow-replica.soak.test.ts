@@ -4,6 +4,7 @@ import { connect } from "destiny";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { KeyValueClient } from "../support/clients/key-value-client.ts";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
+import { FROM_SOURCES } from "../support/from-sources.ts";
 
 let cluster: TestCluster;
 
@@ -12,7 +13,7 @@ beforeAll(async () => {
   cluster = await TestCluster.start({
     replicas: 3,
     checkpointPeriod: 64,
-    runtimeOptions: ["--import", preload.href],
+    runtimeOptions: [...FROM_SOURCES, "--import", preload.href],
   });
 });
 afterAll(() => cluster.close());

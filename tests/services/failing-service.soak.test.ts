@@ -42,15 +42,13 @@ test("a command that throws fails alike at all replicas, and changes nothing", a
 
 test("a service that is not deterministic is named in the log of every replica, at error level, once", async () => {
   const folder = mkdtempSync(join(tmpdir(), "destiny-service-"));
-  const built = (path: string): string =>
-    JSON.stringify(new URL(`../../packages/${path}.js`, import.meta.url).href);
+  const library = new URL("../../packages/destiny/dist/index.js", import.meta.url);
   const program = join(folder, "replica.mjs");
   writeFileSync(
     program,
-    `import { defineService } from ${built("core/dist/service/defining/define-service")};
-    import { replicaProgram } from ${built("node/dist/process/replica-program")};
+    `import { defineService, serve } from "${library}";
     const commands = { note: (state) => void (state.who = process.pid) };
-    await replicaProgram({ service: defineService({ name: "unsteady", initial: () => ({}), commands }).create() });`,
+    await serve(defineService({ name: "unsteady", initial: () => ({}), commands }).create());`,
   );
   const unsteady = await TestCluster.start({ replicas: 3, program, checkpointPeriod: 4 });
   try {

@@ -3,14 +3,14 @@ import { fileURLToPath } from "node:url";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { expect, test } from "vitest";
 
-const built = (path: string): URL => new URL(`../../packages/${path}.js`, import.meta.url);
+const sourceOf = (path: string): URL => new URL(`../../packages/${path}.ts`, import.meta.url);
 
 /** Runs a command in a process of its own, because frozen built-ins stay frozen. Returns its result. */
 function resultOf(body: string): unknown {
   const program = `
-    import { collection, defineService } from "${built("destiny/dist/index")}";
-    import { hardenWhenShared, shareBuiltIns } from "${built("runtime/dist/execution/guard-process")}";
-    import { guardService } from "${built("runtime/dist/execution/guard-service")}";
+    import { collection, defineService } from "${sourceOf("destiny/src/index")}";
+    import { hardenWhenShared, shareBuiltIns } from "${sourceOf("runtime/src/execution/guard-process")}";
+    import { guardService } from "${sourceOf("runtime/src/execution/guard-service")}";
     const run = (state, args, context) => { ${body} };
     const defined = defineService({ name: "s", collections: { notes: collection() }, commands: { run } });
     hardenWhenShared();

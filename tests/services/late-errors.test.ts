@@ -3,9 +3,9 @@ import { describe, expect, test } from "vitest";
 
 const PACKAGES = new URL("../../packages", import.meta.url);
 const SETUP = `
-  import { StateOutsideCommandError } from "${PACKAGES}/core/dist/service/values/data-errors.js";
-  import { surviveLateErrors } from "${PACKAGES}/runtime/dist/determinism/output/late-errors.js";
-  import { inScope } from "${PACKAGES}/runtime/dist/program/command-scope.js";
+  import { StateOutsideCommandError } from "${PACKAGES}/core/src/service/values/data-errors.ts";
+  import { surviveLateErrors } from "${PACKAGES}/runtime/src/determinism/output/late-errors.ts";
+  import { inScope } from "${PACKAGES}/runtime/src/program/command-scope.ts";
   surviveLateErrors((_level, message) => console.log(message));
   setImmediate(() => console.log("still running"));`;
 

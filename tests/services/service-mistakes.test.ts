@@ -9,8 +9,9 @@ import { afterAll, expect, test } from "vitest";
 const folder = mkdtempSync(join(tmpdir(), "destiny-mistakes-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
-const built = (path: string): URL => new URL(`../../packages/${path}.js`, import.meta.url);
-const DEFINE = `import { defineService } from "${built("destiny/dist/index")}";`;
+const sourceOf = (path: string): URL => new URL(`../../packages/${path}.ts`, import.meta.url);
+const LIBRARY = new URL("../../packages/destiny/dist/index.js", import.meta.url);
+const DEFINE = `import { defineService } from "${sourceOf("destiny/src/index")}";`;
 
 function node(...args: string[]) {
   return spawnSync(process.execPath, args, { encoding: "utf8" });
@@ -19,7 +20,7 @@ function node(...args: string[]) {
 /** Runs one command in a process of its own, because unhandled errors concern the whole process. */
 function runCommand(body: string, afterwards = "", ...options: string[]) {
   const program = `${DEFINE}
-    import { guardService } from "${built("runtime/dist/execution/guard-service")}";
+    import { guardService } from "${sourceOf("runtime/src/execution/guard-service")}";
     const fail = async () => { await null; throw new Error("late"); };
     const defined = defineService({ name: "s", initial: () => ({ n: 0 }), commands: { run(state) { ${body} } } });
     const service = guardService(defined.create(), { featureLevel: ${NEWEST_FEATURE_LEVEL} }, (level) => console.log(level));
@@ -57,8 +58,11 @@ test.each([
 test("no cluster is created for a service with an async command", () => {
   const file = join(folder, "till.mjs");
   const definition = '{ name: "till", initial: () => ({}), commands: { async add() {} } }';
-  writeFileSync(file, `${DEFINE} export default defineService(${definition});`);
-  const cli = fileURLToPath(built("cli/dist/main"));
+  writeFileSync(
+    file,
+    `import { defineService } from "${LIBRARY}"; export default defineService(${definition});`,
+  );
+  const cli = fileURLToPath(new URL("../../packages/cli/dist/main.js", import.meta.url));
   const { status, stderr } = node(
     cli,
     "init",

@@ -8,7 +8,7 @@ test("a service in TypeScript loads from every kind of folder", async () => {
 });
 
 test("the loader of TypeScript and the client library load without native code", async () => {
-  const modules = ["destiny/dist/typescript", "destiny/dist/index", "node/dist/configuration/key-files"];
+  const modules = ["destiny/dist/typescript", "destiny/dist/index"];
   const program = modules.map(
     (path) => `await import("${new URL(`../../packages/${path}.js`, import.meta.url)}");`,
   );

@@ -9,9 +9,10 @@ import { connect, openIssuer } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import diary from "../support/services/diary-service.ts";
+import { FROM_SOURCES } from "../support/from-sources.ts";
 import { until } from "../support/until.ts";
 
-const REGISTRAR = new URL("../../packages/node/dist/host/registrar.js", import.meta.url).href;
+const REGISTRAR = new URL("../../packages/node/src/host/registrar.ts", import.meta.url).href;
 /** Replica 0 welcomes every certified key, and submits no certificate. */
 const LIAR = `if (process.argv.some((each) => each.includes("replica-0"))) {
   const { Registrar } = await import(${JSON.stringify(REGISTRAR)});
@@ -30,7 +31,7 @@ test("a coordinator that withholds certificates changes no result", async () => 
     directory,
     issuers: { acme: createIssuerFile(issuer, "acme") },
     module: join(import.meta.dirname, "../support/services/diary-service.ts"),
-    runtimeOptions: ["--import", liar],
+    runtimeOptions: [...FROM_SOURCES, "--import", liar],
   });
   onTestFinished(() => cluster.close());
   const acme = await openIssuer(issuer, directory);

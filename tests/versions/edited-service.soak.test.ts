@@ -28,7 +28,7 @@ afterEach(async () => {
 });
 
 function writeService(condition: string): void {
-  const module = new URL("../../packages/core/dist/service/defining/define-service.js", import.meta.url).href;
+  const module = new URL("../../packages/destiny/dist/index.js", import.meta.url).href;
   writeFileSync(
     join(folder, "sum.mjs"),
     `import { defineService } from ${JSON.stringify(module)};

@@ -1,4 +1,4 @@
-// Reads comments and constants from the packages' sources, and loads their built modules.
+// Reads comments and constants from the packages' sources, and loads their modules.
 // A module is named by its package and its path without `src` and extension, as in `core/wire/limits`.
 import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
@@ -15,8 +15,8 @@ const OPERATORS = {
   "-": (a, b) => a - b,
 };
 
-/** Imports a built module. */
-export const load = (module) => import(urlOf(`${module.replace("/", "/dist/")}.js`).href);
+/** Imports a module. */
+export const load = (module) => import(urlOf(`${module.replace("/", "/src/")}.ts`).href);
 
 /** The source text of a module. */
 export const textOf = (module) => readFileSync(urlOf(`${module.replace("/", "/src/")}.ts`), "utf8");

@@ -1,11 +1,11 @@
 // Runs a test in a service's realm: as it is written, or as a replica rewrites it.
 import { setImmediate } from "node:timers/promises";
 import { Script, SourceTextModule } from "node:vm";
-import { callLimitsOf } from "../../packages/core/dist/service/interface/call-limits.js";
-import { CountedCall } from "../../packages/runtime/dist/realm/metering/meter.js";
-import { ModuleGraph, textOf } from "../../packages/runtime/dist/realm/module-graph.js";
-import { ModuleInstances } from "../../packages/runtime/dist/realm/module-instances.js";
-import { Realm } from "../../packages/runtime/dist/realm/realm.js";
+import { callLimitsOf } from "../../packages/core/src/service/interface/call-limits.ts";
+import { CountedCall } from "../../packages/runtime/src/realm/metering/meter.ts";
+import { ModuleGraph, textOf } from "../../packages/runtime/src/realm/module-graph.ts";
+import { ModuleInstances } from "../../packages/runtime/src/realm/module-instances.ts";
+import { Realm } from "../../packages/runtime/src/realm/realm.ts";
 import { HARNESS } from "./suite.mjs";
 
 const LIMITS = callLimitsOf({ work: 60_000_000 });

@@ -64,6 +64,9 @@ interface Period {
 const PROBE = new URL("./probe.mjs", import.meta.url).href;
 /** Each task of V8's threads and each marking step wakes the event loop by a write. One garbage collection would add thousands of them. */
 export const COUNTING: readonly string[] = [
+  // The probe changes classes of the replica, which only the sources export.
+  "--import",
+  new URL("../../../tools/typescript-sources.mjs", import.meta.url).href,
   "--import",
   PROBE,
   "--single-threaded",

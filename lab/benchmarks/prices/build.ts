@@ -1,5 +1,6 @@
 // Runs a program with the realm, the guard and the operation runner of a built checkout.
 
+import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import type { Outcome } from "@destiny/core/wire/clients/reply";
@@ -23,8 +24,9 @@ interface Modules {
 }
 
 const [checkout = ""] = process.argv.slice(2);
+const { resolve } = createRequire(join(checkout, "package.json"));
 const load = <Name extends keyof Modules>(name: Name): Promise<Modules[Name]> =>
-  import(pathToFileURL(join(checkout, "packages", `${name.replace("/", "/dist/")}.js`)).href);
+  import(pathToFileURL(resolve(`@destiny/${name}`)).href);
 
 const { NEWEST_FEATURE_LEVEL } = await load("core/kernel/rules");
 const { OperationRunner } = await load("core/replica/execution/operation-runner");

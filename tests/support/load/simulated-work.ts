@@ -12,7 +12,7 @@ await session.post("Profiler.startPreciseCoverage", { callCount: true, detailed:
 const { LOADS, REPLICAS, SimulatedLoad } = await import("./simulated-loads.ts");
 
 /** The product's scripts and the realm's, without the simulator that drives them. */
-const isCounted = ({ url }: { url: string }): boolean => !/^node:|\/(lab\/\w+\/dist|tests)\//.test(url);
+const isCounted = ({ url }: { url: string }): boolean => !/^node:|\/(lab\/\w+\/src|tests)\//.test(url);
 
 const work: Record<string, Record<string, number>> = {};
 for (const load of LOADS) {

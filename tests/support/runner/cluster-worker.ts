@@ -1,4 +1,4 @@
-// Vitest runs this before each file of tests with real processes. A worker runs many files, and keeps the built packages loaded.
+// Vitest runs this before each file of tests with real processes. A worker runs many files, and keeps the packages loaded.
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { vi } from "vitest";

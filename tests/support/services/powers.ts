@@ -1,7 +1,7 @@
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { run } from "../shell.ts";
 
-const built = (path: string): URL => new URL(`../../../packages/${path}.js`, import.meta.url);
+const sourceOf = (path: string): URL => new URL(`../../../packages/${path}.ts`, import.meta.url);
 
 /** What {@link checksumOfPowers} gives under Node 20. Later versions by themselves compute some of the powers differently. */
 export const POWERS_OF_NODE_20 = "2155055876";
@@ -10,8 +10,8 @@ export const POWERS_OF_NODE_20 = "2155055876";
 export function checksumOfPowers(): Promise<string> {
   const program = `
     import { crc32 } from "node:zlib";
-    import { defineService } from "${built("destiny/dist/index")}";
-    import { guardService } from "${built("runtime/dist/execution/guard-service")}";
+    import { defineService } from "${sourceOf("destiny/src/index")}";
+    import { guardService } from "${sourceOf("runtime/src/execution/guard-service")}";
     const plan = (_, rate) => Array.from({ length: 360 }, (_, months) => [(1 + rate) ** months, Math.pow(1 + rate, months)]);
     const loans = defineService({ name: "loans", initial: () => ({}), commands: { plan } });
     const service = guardService(loans.create(), { featureLevel: ${NEWEST_FEATURE_LEVEL} }, () => undefined);

@@ -4,7 +4,7 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { run } from "../shell.ts";
 
-const LOADER = new URL("../../../packages/runtime/dist/loading/load-service.js", import.meta.url);
+const LOADER = new URL("../../../packages/runtime/src/loading/load-service.ts", import.meta.url);
 const LIBRARY = fileURLToPath(new URL("../../../packages/destiny", import.meta.url));
 
 const SERVICE = "defineService({ name, initial: (): object => ({}), commands: {}, queries: {} })";

@@ -3,7 +3,7 @@
 
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { ConfigfsStandIn } from "../../../lab/testkit/dist/snp/configfs-stand-in.js";
+import { ConfigfsStandIn } from "../../../lab/testkit/src/snp/configfs-stand-in.ts";
 import { passOn } from "../faults/pass-on.mjs";
 
 const directory = process.env.DESTINY_TSM_REPORTS;

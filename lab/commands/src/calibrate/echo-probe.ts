@@ -19,7 +19,7 @@ export async function echoMicros(bytes: number, delayMillis: number, count: numb
   const certificates = await probeCertificates();
   let onFrame: () => void = () => undefined;
   const { mesh, linked } = await openProbeMesh({ self: 0, certificates, onFrame: () => onFrame() });
-  const entry = fileURLToPath(new URL("./echo-main.js", import.meta.url));
+  const entry = fileURLToPath(new URL("../../dist/calibrate/echo-main.js", import.meta.url));
   const child = forkNode(entry, [], {
     serialization: "advanced",
     stdio: ["ignore", "ignore", "inherit", "ipc"],

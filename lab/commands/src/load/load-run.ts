@@ -197,7 +197,7 @@ function blockOf<T>(list: readonly T[], index: number, blocks: number): T[] {
 }
 
 function launch(runtimeOptions: readonly string[] | undefined): ChildProcess {
-  const entry = fileURLToPath(new URL("./generator-main.js", import.meta.url));
+  const entry = fileURLToPath(new URL("../../dist/load/generator-main.js", import.meta.url));
   const stdio = ["ignore", "ignore", "inherit", "ipc"] as const;
   return forkNode(entry, [], {
     execArgv: [...(runtimeOptions ?? [])],

@@ -56,7 +56,7 @@ export class Processes {
   readonly #close = (): void => this.close();
 
   /** `entry` is the module that a process runs. */
-  constructor(entry: URL = new URL("./worker-main.js", import.meta.url)) {
+  constructor(entry: URL = new URL("../../dist/experiments/worker-main.js", import.meta.url)) {
     this.#entry = entry;
     process.on("exit", this.#close);
   }

@@ -18,16 +18,16 @@ const DEPENDED_ON = [
   ...["load", "measure", "profiles", "run"].map((folder) => `lab/experiments/src/${folder}`),
 ];
 
+/** The same in an installed package, whose code is all in chunks. */
+const INSTALLED = ["lib/core/dist/chunks", "lib/system/data", "lib/experiments/data/profiles"];
+
 const SHORT_HASH = 16;
 
 /** The version of the code that runs are made with now, or of these paths of the repository. */
 export function codeVersion(paths: readonly string[] = DEPENDED_ON): CodeVersion {
   // The installed package has the built code only, and a repository around it is its user's.
   if (!existsSync(join(ROOT, "packages/core/src"))) {
-    const built = paths.map((path) =>
-      path.replace(/^\w+/, "lib").replace("/src", "/dist").replace(/\.ts$/, ".js"),
-    );
-    return { commit: "an installed package", sources: sourcesHash(ROOT, built) };
+    return { commit: "an installed package", sources: sourcesHash(ROOT, INSTALLED) };
   }
   return { commit: lastCommitOf(paths), sources: sourcesHash(ROOT, paths) };
 }

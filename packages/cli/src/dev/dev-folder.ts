@@ -22,7 +22,7 @@ import { UsageError } from "../output/failure.ts";
 import { askRoles, type DevOffer, issuerOf, SESSION_MILLIS } from "./dev-routes.ts";
 import { FIRST_USER } from "./made-up-users.ts";
 
-const MAIN = fileURLToPath(new URL("../main.js", import.meta.url));
+const MAIN = fileURLToPath(new URL("../../dist/main.js", import.meta.url));
 /** A name is also a part of a file's name and of an address. */
 const NAME = /^[\p{L}\p{N}][\p{L}\p{N}._-]*$/u;
 

@@ -17,7 +17,7 @@ export interface ViteProcess {
 /** Starts the Vite of the project in the working directory, and resolves when it listens. */
 export async function startVite(port: number | undefined, signal: AbortSignal): Promise<ViteProcess> {
   const args = [findPackage("vite"), String(port ?? "")];
-  const child = forkNode(new URL("./vite-main.js", import.meta.url), args, {
+  const child = forkNode(new URL("../../dist/dev/vite-main.js", import.meta.url), args, {
     stdio: ["ignore", 1, 2, "ipc"],
     execArgv: [],
   });

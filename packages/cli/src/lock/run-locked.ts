@@ -40,7 +40,7 @@ export async function runLocked(
 ): Promise<number> {
   for (const signal of [interruption(), lock.signal]) signal.throwIfAborted();
   const mark = randomUUID();
-  const main = fileURLToPath(new URL("./watchdog-main.js", import.meta.url));
+  const main = fileURLToPath(new URL("../../dist/lock/watchdog-main.js", import.meta.url));
   const watchdog = spawnNode([main, mark], {
     detached: true,
     stdio: ["pipe", "ignore", "ignore"],

@@ -28,7 +28,7 @@ export class LocalWan {
   /** Starts the relay for the cluster in this folder, without writing to the folder. */
   static async open(placement: Placement, directory: string): Promise<LocalWan> {
     const machines = new ClusterMachines(directory);
-    const relay = startThread(new URL("./relay-main.js", import.meta.url));
+    const relay = startThread(new URL("../../dist/wan/relay-main.js", import.meta.url));
     const [port] = (await once(relay, "message")) as [number];
     relay.unref();
     return new LocalWan(placement, machines, relay, port);

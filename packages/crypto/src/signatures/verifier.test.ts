@@ -1,17 +1,15 @@
-import { existsSync } from "node:fs";
 import { IN_PLACE, JobThreads } from "@destiny/system/threads/job-threads";
 import { afterAll, expect, onTestFinished, test, vi } from "vitest";
 import { type Ed25519, openEd25519, type Signed } from "./ed25519.ts";
 import { SignatureVerifier } from "./verifier.ts";
 
 const ed25519 = openEd25519();
-const JOB = new URL("../../dist/signatures/verify-job.js", import.meta.url);
+const JOB = new URL("./verify-job.ts", import.meta.url);
 const ENTRY = `
-  import { serveJobs } from "${new URL("../../../system/dist/threads/serve-jobs.js", import.meta.url)}";
+  import { serveJobs } from "${new URL("../../../system/src/threads/serve-jobs.ts", import.meta.url)}";
   import { VERIFY_JOB } from "${JOB}";
   serveJobs([VERIFY_JOB]);`;
 const entry = new URL(`data:text/javascript,${encodeURIComponent(ENTRY)}`);
-const built = existsSync(JOB);
 const threads = new JobThreads({ count: 2, entry });
 const key = ed25519.keyFromSeed(new Uint8Array(32).fill(1));
 const inline = new SignatureVerifier(ed25519);
@@ -73,7 +71,7 @@ test("beyond the allowance of a turn, many callers share one slice per turn", as
   expect(most).toBe(8);
 });
 
-test.skipIf(!built)("the thread judges as the event loop does (skipped before the first build)", async () => {
+test("the thread judges as the event loop does", async () => {
   const { signed, good } = items(600);
   expect(await threaded.verifyMany(signed)).toEqual(good);
 });

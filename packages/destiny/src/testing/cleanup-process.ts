@@ -5,10 +5,7 @@ import type { ReplicaProcess } from "@destiny/operator/local/replica-process";
 import { spawnNode } from "@destiny/system/process/start-node";
 
 /** This project's tests import this module as TypeScript, which a child process cannot run. */
-const CLEANUP = new URL(
-  import.meta.url.endsWith(".ts") ? "../../dist/testing/cleanup-main.js" : "./cleanup-main.js",
-  import.meta.url,
-);
+const CLEANUP = new URL("../../dist/testing/cleanup-main.js", import.meta.url);
 
 /** A process that kills a test cluster's replicas and deletes its folder if this process dies. */
 export class CleanupProcess {

@@ -1,19 +1,19 @@
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 
-const BUILT = fileURLToPath(new URL("../../dist/process/end-process.js", import.meta.url));
+const MODULE = fileURLToPath(new URL("./end-process.ts", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "destiny-end-"));
 const pipe = join(folder, "pipe");
 
 /** A process that ends with a status, and that may have a thread in a system call that never returns. */
 async function end(status: number, hanging: boolean): Promise<readonly unknown[]> {
   const program = `import { open } from "node:fs";
-    import { endProcess } from ${JSON.stringify(BUILT)};
+    import { endProcess } from ${JSON.stringify(MODULE)};
     if (${hanging}) open(${JSON.stringify(pipe)}, () => undefined);
     process.on("SIGTERM", () => undefined);
     await endProcess(${status});`;
@@ -21,7 +21,7 @@ async function end(status: number, hanging: boolean): Promise<readonly unknown[]
 }
 
 // The process runs what was compiled: `npm test` builds first.
-describe.skipIf(!existsSync(BUILT) || process.platform === "win32")("a process that is to end", () => {
+describe.skipIf(process.platform === "win32")("a process that is to end", () => {
   beforeAll(() => void execFileSync("mkfifo", [pipe]));
   afterAll(() => rmSync(folder, { recursive: true }));
 

@@ -44,11 +44,7 @@ export function restartWithRuntimeOptions(): void {
   restartWith(missing);
 }
 
-/**
- * Path of the replica's compiled entry point. Tests import this module as TypeScript, which a child process
- * cannot run, so the path then points into `dist`.
- */
+/** Path of the replica's built entry point. */
 export function entryPath(): string {
-  const compiled = import.meta.url.endsWith(".ts") ? "../../dist/process/main.js" : "./main.js";
-  return fileURLToPath(new URL(compiled, import.meta.url));
+  return fileURLToPath(new URL("../../dist/process/main.js", import.meta.url));
 }

@@ -7,7 +7,7 @@ import { createInterface } from "node:readline";
 import { hasAddon } from "@destiny/crypto/native-addon";
 import { expect, onTestFinished, test } from "vitest";
 
-const built = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
+const urlOf = (path: string): string => JSON.stringify(new URL(path, import.meta.url).href);
 const BLOCK = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_000)";
 
 /**
@@ -15,8 +15,8 @@ const BLOCK = "Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 30_0
  * first line.
  */
 async function watched(statements: string, signal?: NodeJS.Signals, env = process.env): Promise<unknown> {
-  const program = `import { watchDisk } from ${built("../../dist/process/watched-disk.js")};
-    import { blockOnDisk, DiskWait, diskWaits } from ${built("../../../system/dist/files/writing.js")};
+  const program = `import { watchDisk } from ${urlOf("./watched-disk.ts")};
+    import { blockOnDisk, DiskWait, diskWaits } from ${urlOf("../../../system/src/files/writing.ts")};
     process.on("SIGTERM", () => undefined);
     watchDisk({ member: 2, dataDirectory: "data" }, { isLevelEnabled: () => true }, null, ${signal === undefined && env === process.env ? 2 : 50});
     ${statements}`;

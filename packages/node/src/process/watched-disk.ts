@@ -46,6 +46,9 @@ export function watchDisk(
     tickMillis,
   };
   const resourceLimits = { codeRangeSizeMb: 16 };
-  watchdog = startThread(new URL("./disk-watchdog.js", import.meta.url), { workerData, resourceLimits });
+  watchdog = startThread(new URL("../../dist/process/disk-watchdog.js", import.meta.url), {
+    workerData,
+    resourceLimits,
+  });
   watchdog.on("error", (err) => logger.warn({ err }, "the disk is no longer watched")).unref();
 }

@@ -148,6 +148,5 @@ export class WatchedService {
  * its source.
  */
 function watchdogFile(): URL {
-  const path = import.meta.url.endsWith(".ts") ? "../../dist/process/watchdog.js" : "./watchdog.js";
-  return new URL(path, import.meta.url);
+  return new URL("../../dist/process/watchdog.js", import.meta.url);
 }

@@ -93,5 +93,5 @@ function watchLoops(): void {
     writeSync(STANDARD_ERROR, `destiny: ${text}\n`);
   });
   const workerData: LoopWatch = { call: RUNNING_CALL, seconds: CALL_SECONDS_MAX, hook: HOOK_SYMBOL_KEY };
-  startThread(new URL("./loop-watchdog.js", import.meta.url), { workerData }).unref();
+  startThread(new URL("../../dist/protocols/loop-watchdog.js", import.meta.url), { workerData }).unref();
 }

@@ -10,10 +10,7 @@ import { importModule } from "@destiny/runtime/loading/load-service";
 import { blame, blaming, placeIn } from "./blame.ts";
 import { digestOfFiles, isFile, sourceFilesOf } from "./source-files.ts";
 
-const LAB_MODULE_URL = new URL(
-  import.meta.url.endsWith(".ts") ? "../../../destiny/src/lab.ts" : "../../../destiny/dist/lab.js",
-  import.meta.url,
-).href;
+const LAB_MODULE_URL = new URL("../../../destiny/dist/lab.js", import.meta.url).href;
 
 /**
  * Resolves `destiny/lab` to the copy in the running program. A protocol's file therefore needs no

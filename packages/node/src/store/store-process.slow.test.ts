@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { Store } from "./store.ts";
 
 /** Children run the build, as replicas do. */
-const BUILT = new URL("../../dist/store/store.js", import.meta.url).href;
+const MODULE = new URL("./store.ts", import.meta.url).href;
 const CLUSTER = "c".repeat(32);
 let dir: string;
 
@@ -22,7 +22,7 @@ afterEach(() => rmSync(dir, { recursive: true, force: true }));
  * retirement.
  */
 const WRITER = `
-  import { Store } from ${JSON.stringify(BUILT)};
+  import { Store } from ${JSON.stringify(MODULE)};
   const failed = (failure) => { console.log("failed", failure.name); process.exitCode = 3; };
   const [dir, length] = [process.argv[1], Number(process.argv[2])];
   const cluster = ${JSON.stringify(CLUSTER)};

@@ -18,7 +18,7 @@ let isRegistered = false;
 export function loadTypeScript(): void {
   if (isRegistered) return;
   isRegistered = true;
-  registerQuietly(new URL("./typescript-hooks.js", import.meta.url));
+  registerQuietly(new URL("../../dist/loading/typescript-hooks.js", import.meta.url));
   // The hooks apply to `import` only.
   const { extensions } = createRequire(import.meta.url);
   for (const extension of [".ts", ".cts"]) {

@@ -1,7 +1,7 @@
 // Parsing a program's packages takes half of a replica's start, so the replica's folder keeps the outcome.
 
 import { hash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { INHERITED_NAMES } from "@destiny/core/service/values/inherited-members";
 import { readCodeFile } from "@destiny/system/files/code-file";
@@ -94,9 +94,8 @@ function checksumOf(text: string): string {
   return hash("sha256", [process.version, translatorDigest, hash("sha256", text)].join());
 }
 
+/** The name of each chunk of the build has a hash of its code. */
 function digestOfTranslator(): string {
-  const folder = join(OWN_PACKAGES, "runtime", "dist");
-  const files = readdirSync(folder).filter((name) => name.endsWith(".js"));
-  const code = files.map((name) => hash("sha256", readFileSync(join(folder, name))));
-  return hash("sha256", [...code, ...INHERITED_NAMES].join());
+  const chunks = readdirSync(join(OWN_PACKAGES, "core", "dist", "chunks"));
+  return hash("sha256", [...chunks, ...INHERITED_NAMES].join());
 }

@@ -1,10 +1,10 @@
 import { spawnSync } from "node:child_process";
 import { expect, test } from "vitest";
 
-const BUILT = new URL("../../dist/program/disk-watchdog.js", import.meta.url).href;
+const MODULE = new URL("./disk-watchdog.ts", import.meta.url).href;
 
 test("a signer whose main thread hangs names its disk and ends", { timeout: 90_000 }, () => {
-  const program = `import { watchDisk } from ${JSON.stringify(BUILT)};
+  const program = `import { watchDisk } from ${JSON.stringify(MODULE)};
     watchDisk("counters", 150);
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 60_000);`;
   expect(

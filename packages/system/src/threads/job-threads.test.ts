@@ -2,7 +2,7 @@ import { existsSync } from "node:fs";
 import { describe, expect, onTestFinished, test, vi } from "vitest";
 import { IN_PLACE, type Job, JobThreads } from "./job-threads.ts";
 
-const SERVER = new URL("../../dist/threads/serve-jobs.js", import.meta.url);
+const SERVER = new URL("./serve-jobs.ts", import.meta.url);
 const ENTRY = `
   import { readFileSync } from "node:fs";
   import { threadId } from "node:worker_threads";

@@ -7,8 +7,8 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { expect, test } from "vitest";
 import { commandLock, DirectoryLock } from "./directory-lock.ts";
 
-const BUILT = new URL("../../../dist/store/file/directory-lock.js", import.meta.url).href;
-const HOLD = `import { commandLock, DirectoryLock } from ${JSON.stringify(BUILT)};
+const MODULE = new URL("./directory-lock.ts", import.meta.url).href;
+const HOLD = `import { commandLock, DirectoryLock } from ${JSON.stringify(MODULE)};
   DirectoryLock.take(process.argv[1], commandLock);
   console.log("held");
   setInterval(() => {}, 1000);`;

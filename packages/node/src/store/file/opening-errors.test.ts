@@ -7,7 +7,7 @@ import { DamagedRecordError } from "@destiny/core/log/log-format";
 import { expect, test } from "vitest";
 import { openingError } from "./opening-errors.ts";
 
-const BUILT = new URL("../../../dist/store/store.js", import.meta.url).href;
+const MODULE = new URL("../store.ts", import.meta.url).href;
 
 test.each([
   ["EACCES", /cannot be used: why. Start the replica as the user who owns the file/],
@@ -33,7 +33,7 @@ test.each([
 });
 
 const OPEN = `
-  import { Store } from ${JSON.stringify(BUILT)};
+  import { Store } from ${JSON.stringify(MODULE)};
   const options = { dir: process.argv[1], cluster: "c".repeat(32), replica: 0, historyBytesMax: 1e5, failed() {} };
   await Store.open(options).catch((error) => console.log(error.message));
 `;

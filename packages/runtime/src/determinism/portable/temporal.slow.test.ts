@@ -90,7 +90,7 @@ test("the results of each feature level never change", () => {
 });
 
 test("the machine's locale, zone and Intl change no result", () => {
-  const module = new URL("../../../dist/determinism/portable/temporal.js", import.meta.url);
+  const module = new URL("./temporal.ts", import.meta.url);
   const script = `import { makeTemporal } from "${module}";
     const digits = (12).toLocaleString();
     Intl.DateTimeFormat = globalThis.Temporal = undefined;
