@@ -12,7 +12,9 @@ const OUTPUT = "packages/signer/dist/destiny-signer.mjs";
 
 /** All that the signer may import besides its own sources. Whatever is added here must be trusted by everybody who runs a signer. */
 const ALLOWED = new Set([
-  ...["configuration-error", "ids", "invariant", "json-shape"].map((name) => `@destiny/core/kernel/${name}`),
+  ...["configuration-error", "ids", "invariant", "json-shape", "thrown"].map(
+    (name) => `@destiny/core/kernel/${name}`,
+  ),
   ...["frame-parser", "hex", "pooled-bytes", "reader", "statement", "writer"].map(
     (name) => `@destiny/core/wire/${name}`,
   ),
