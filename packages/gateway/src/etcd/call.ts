@@ -47,3 +47,8 @@ export function takeBytes(held: AddressShares, address: string, bytes: number): 
     `this address has reached its share of ${GRPC_LIMITS.heldBytesMax} bytes under way`,
   );
 }
+
+/** Node joins the values of a repeated header, and etcd reads the first. */
+export function firstOf(values: string | string[] | undefined): string | undefined {
+  return values?.toString().split(", ", 1)[0];
+}

@@ -1,10 +1,8 @@
-import type { IncomingHttpHeaders } from "node:http2";
+import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
 import protobuf from "protobufjs";
 import type { AddressShares } from "../../http/address-shares.ts";
-import { takeBytes } from "../call.ts";
+import { firstOf, takeBytes } from "../call.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
-import { ErrorCode } from "../http2/frames.ts";
-import { encodeHeaders } from "../http2/header-codec.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongResponse } from "../long-response.ts";
@@ -16,8 +14,8 @@ const PREFIX_BYTES = 5;
 const SMALL_BYTES = 16_384;
 /** An error's text is cut here, so that its percent-encoding fits into one frame. */
 const ERROR_CHARACTERS_MAX = 1_500;
-const RESPONSE_HEADERS = encodeHeaders({ ":status": "200", "content-type": "application/grpc" });
-const OK = encodeHeaders({ "grpc-status": "0" });
+const RESPONSE_HEADERS = { ":status": 200, "content-type": "application/grpc" };
+const OK = { "grpc-status": "0" };
 
 /** The codecs of a method's requests and responses. */
 export interface MessageTypes {
@@ -47,6 +45,7 @@ export class GrpcCall {
   constructor(stream: Http2Stream, address: string, heldBytes: AddressShares) {
     this.#stream = stream;
     this.headers = stream.headers;
+    this.headers["token"] &&= firstOf(this.headers["token"]);
     this.address = address;
     this.#heldBytes = heldBytes;
     stream.onClose(() => {
@@ -63,7 +62,7 @@ export class GrpcCall {
 
   /** Whether the client wants its stream to end while the cluster has no quorum. */
   get requiresLeader(): boolean {
-    return this.headers["hasleader"] === "true";
+    return firstOf(this.headers["hasleader"]) === "true";
   }
 
   /** The address at which the client has reached the gateway. */
@@ -191,11 +190,11 @@ export class GrpcCall {
     this.status = error?.status ?? 0;
     const trailers = error === undefined ? OK : trailersOf(error);
     this.#expectClient();
-    this.#stream.end(this.#stream.hasResponded ? trailers : Buffer.concat([RESPONSE_HEADERS, trailers]));
+    this.#stream.end(this.#stream.hasResponded ? trailers : { ...RESPONSE_HEADERS, ...trailers });
   }
 
   destroy(): void {
-    this.#stream.reset(ErrorCode.Internal);
+    this.#stream.reset();
   }
 
   async #sendInChunks(type: protobuf.Type, { message }: LongResponse): Promise<void> {
@@ -246,7 +245,6 @@ export class GrpcCall {
         bytes: Buffer.alloc(length),
         filled: 0,
       };
-    if (messages.length === 0) this.#stream.allow(length);
     return copied;
   }
 }
@@ -276,9 +274,9 @@ function malformed(reason: string): GrpcError {
   return new GrpcError(Status.InvalidArgument, reason);
 }
 
-function trailersOf({ status, message }: GrpcError): Uint8Array {
+function trailersOf({ status, message }: GrpcError): OutgoingHttpHeaders {
   const text = percentEncoded(message.slice(0, ERROR_CHARACTERS_MAX));
-  return encodeHeaders({ "grpc-status": `${status}`, "grpc-message": text });
+  return { "grpc-status": `${status}`, "grpc-message": text };
 }
 
 function percentEncoded(text: string): string {

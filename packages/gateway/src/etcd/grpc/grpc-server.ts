@@ -13,9 +13,8 @@ import type { RefusalLog } from "../../http/refusal-log.ts";
 import { TLS_ADVICE } from "../../http/refuse-connection.ts";
 import type { Call } from "../call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
-import { encodeHeaders } from "../http2/header-codec.ts";
 import { http1ObjectsOf } from "../http2/http1-objects.ts";
-import { Http2Connection } from "../http2/http2-connection.ts";
+import { serveHttp2 } from "../http2/http2-session.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { GrpcCall, type MessageTypes } from "./grpc-call.ts";
@@ -145,13 +144,11 @@ export class GrpcServer {
 
   #serveHttp2(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
-    const session = new Http2Connection(socket, {
-      // A client queues calls above this setting without a word, so it is above the limits that refuse.
-      streamsMax: this.#sharesMax.calls + this.#sharesMax.streams + 100,
-      onStream: (stream) =>
-        isGrpc(stream.headers) ? this.#onCall(stream, address) : this.#onRequest(...http1ObjectsOf(stream)),
-      unexpected: this.#options.unexpected,
-    });
+    // A client queues calls above this setting without a word, so it is above the limits that refuse.
+    const streamsMax = this.#sharesMax.calls + this.#sharesMax.streams + 100;
+    const session = serveHttp2(socket, streamsMax, (stream) =>
+      isGrpc(stream.headers) ? this.#onCall(stream, address) : this.#onRequest(...http1ObjectsOf(stream)),
+    );
     return this.#connections.add(socket, session);
   }
 
@@ -244,7 +241,7 @@ function refusePlainSession(socket: Socket): void {
     const head: Record<string, string> = isGrpc(stream.headers)
       ? { ":status": "200", "content-type": "application/grpc" }
       : { ":status": "400" };
-    stream.end(encodeHeaders({ ...head, ...status }));
+    stream.end({ ...head, ...status });
   };
-  new Http2Connection(socket, { streamsMax: REFUSED_STREAMS_MAX, onStream });
+  serveHttp2(socket, REFUSED_STREAMS_MAX, onStream);
 }

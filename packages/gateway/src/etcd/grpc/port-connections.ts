@@ -1,13 +1,12 @@
+import { constants, type ServerHttp2Session } from "node:http2";
 import type { Socket } from "node:net";
 import { ConnectionLimit } from "../../http/connection-limit.ts";
 import type { RefusalLog } from "../../http/refusal-log.ts";
 import { refuseSurplus } from "../../http/refuse-connection.ts";
-import { ErrorCode } from "../http2/frames.ts";
-import type { Http2Connection } from "../http2/http2-connection.ts";
 
 interface Connection {
   /** Absent for HTTP/1.1. */
-  readonly session: Http2Connection | undefined;
+  readonly session: ServerHttp2Session | undefined;
   requests: number;
 }
 
@@ -27,7 +26,7 @@ export class PortConnections {
   }
 
   /** Takes a connection. Returns false if the connection only gets a refusal. */
-  add(socket: Socket, session?: Http2Connection): boolean {
+  add(socket: Socket, session?: ServerHttp2Session): boolean {
     this.#connections.set(socket, { session, requests: 0 });
     socket.once("close", () => this.#connections.delete(socket));
     this.#newest = socket;
@@ -58,8 +57,12 @@ export class PortConnections {
   #closeSurplus(socket: Socket, reason: string): void {
     const session = this.#connections.get(socket)?.session;
     this.#connections.delete(socket);
-    session?.fail(ErrorCode.ExcessiveLoad, reason);
-    if (socket !== this.#newest) process.nextTick(() => socket.destroy());
-    else if (session === undefined) refuseSurplus(socket, reason);
+    if (session?.destroyed === false)
+      session.goaway(constants.NGHTTP2_ENHANCE_YOUR_CALM, 0, Buffer.from(reason));
+    if (socket !== this.#newest) {
+      session?.destroy();
+      process.nextTick(() => socket.destroy());
+    } else if (session === undefined) refuseSurplus(socket, reason);
+    else session.close();
   }
 }

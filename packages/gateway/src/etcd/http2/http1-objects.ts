@@ -1,11 +1,12 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 import { Readable, Writable } from "node:stream";
-import { ErrorCode } from "./frames.ts";
-import { encodeHeaders } from "./header-codec.ts";
 import type { Http2Stream } from "./http2-stream.ts";
 
-/** A stream as a request and a response of `node:http`. They have only the members that the JSON API uses. */
+/**
+ * A stream as a request and a response of `node:http`, with only the members that the JSON API uses. Node's own
+ * objects for this show no progress, and end a body that has broken off as if it were complete.
+ */
 export function http1ObjectsOf(stream: Http2Stream): [IncomingMessage, ServerResponse] {
   const { headers, socket } = stream;
   const body = Readable.from(stream.chunks(), { objectMode: false }).on("error", () => undefined);
@@ -45,7 +46,7 @@ class StreamResponse extends Writable {
   }
 
   writeHead(status: number): this {
-    this.#stream.respond(encodeHeaders({ ":status": `${status}`, ...this.#headers }));
+    this.#stream.respond({ ":status": status, ...this.#headers });
     return this;
   }
 
@@ -64,7 +65,7 @@ class StreamResponse extends Writable {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
-    this.#stream.reset(ErrorCode.Internal);
+    this.#stream.reset();
     done(error);
   }
 }

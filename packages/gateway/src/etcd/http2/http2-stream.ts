@@ -1,20 +1,10 @@
-import type { IncomingHttpHeaders } from "node:http2";
+import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
 import type { Socket } from "node:net";
-import { Writer } from "@destiny/core/wire/writer";
-import type { FrameWriter } from "./frame-writer.ts";
-import { ErrorCode, Flag, FrameType, INITIAL_WINDOW_BYTES, UINT31_MAX, uint32 } from "./frames.ts";
 
-/** A writer should wait once this much of its data is queued. */
-const QUEUED_BYTES_MAX = 16_384;
-const NO_DATA = new Uint8Array(0);
-
-/** What the streams of one connection share. */
-export interface StreamHost {
-  readonly socket: Socket;
-  readonly writer: FrameWriter;
-  readonly sendReset: (id: number, code: number) => void;
-  readonly onClosed: (id: number) => void;
-}
+/** Node reports progress only at the end of a write, so it gets a response in pieces of this size. */
+export const PIECE_BYTES = 32_768;
+/** A writer should wait once this much of its data is unsent. */
+const UNSENT_BYTES_MAX = 16_384;
 
 /** Takes a request's body as fast as it arrives. */
 export interface BodyReceiver {
@@ -23,52 +13,52 @@ export interface BodyReceiver {
 }
 
 /**
- * One request and its response. Once the response has ended or the stream has closed, all methods that write
- * do nothing.
+ * A stream of Node that shows its client's progress, and closes with its response. Once the response has ended or
+ * the stream has closed, all methods that write do nothing.
  */
 export class Http2Stream {
   readonly headers: IncomingHttpHeaders;
+  readonly socket: Socket;
   /** If the request's handler sets this at once, the body goes here instead of to {@link chunks}. */
   receiver: BodyReceiver | undefined;
-  hasResponded = false;
-  /** Whether the response has ended or the stream has closed. */
-  isOver = false;
-  readonly #id: number;
-  readonly #host: StreamHost;
+  /** The bytes of the response that the client has taken. */
+  progress = 0;
+  readonly #stream: ServerHttp2Stream;
   /** Null once the stream has closed. */
   #closeListeners: (() => void)[] | null = [];
-
-  #hasRequestEnded = false;
-  /** The rest of the request's `content-length`; NaN without that header. */
-  #expectedBytes: number;
-  /** The part of the stream's window that the client has used; negative after {@link allow}. */
-  #receivedBytes = 0;
-  #unread: Writer | undefined;
-  #wakeReader: (() => void) | undefined;
-
+  readonly #unread: Buffer[] = [];
+  #readable: PromiseWithResolvers<void> | undefined;
   readonly #queue: Uint8Array[] = [];
-  #queuedBytes = 0;
-  #sentBytes = 0;
-  /** The client's updates of its window, less the data that was sent. */
-  #credit = 0;
-  #trailers: Uint8Array | undefined;
-  #drained: Promise<void> | undefined;
-  #wakeWriter: (() => void) | undefined;
+  /** The bytes in the queue, and those of the piece that Node has. */
+  #unsentBytes = 0;
+  #drained: PromiseWithResolvers<void> | undefined;
+  #hasEnded = false;
 
-  constructor(id: number, headers: IncomingHttpHeaders, host: StreamHost) {
-    this.#id = id;
+  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket) {
+    this.#stream = stream;
     this.headers = headers;
-    this.#host = host;
-    this.#expectedBytes = Number(headers["content-length"]);
+    this.socket = socket;
+    stream.on("data", (chunk: Buffer) => this.#onData(chunk));
+    stream.on("end", () => {
+      this.receiver?.onEnd();
+      this.#readable?.resolve();
+    });
+    // After a reset without an error, Node would keep the stream until its body is read.
+    stream.on("aborted", () => process.nextTick(() => stream.destroy()));
+    stream.on("error", () => undefined).on("close", () => this.#onClosed());
   }
 
-  get socket(): Socket {
-    return this.#host.socket;
+  get hasResponded(): boolean {
+    return this.#stream.headersSent;
   }
 
-  /** A number that changes while the client takes this response, or those whose turn is before it. */
-  get progress(): number {
-    return this.#host.writer.senders.has(this) ? this.#host.writer.progress : this.#sentBytes;
+  /** Whether the response has ended or the stream has closed. */
+  get isOver(): boolean {
+    return this.#hasEnded || this.#isClosed;
+  }
+
+  get #isClosed(): boolean {
+    return this.#stream.closed || this.#stream.destroyed;
   }
 
   /** Calls `listener` once when the stream has closed, or at once if it is closed. */
@@ -82,173 +72,109 @@ export class Http2Stream {
    * closes first.
    */
   async *chunks(): AsyncGenerator<Buffer> {
-    while (this.#closeListeners !== null) {
-      const bytes = this.#unread?.finish();
-      this.#unread = undefined;
-      this.#renewWindow();
-      if (bytes !== undefined) yield Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-      else if (this.#hasRequestEnded) return;
-      else
-        await new Promise<void>((resolve) => {
-          this.#wakeReader = resolve;
-        });
+    while (!this.#isClosed) {
+      const chunk = this.#unread.shift();
+      if (chunk !== undefined) yield chunk;
+      else if (this.#stream.readableEnded) return;
+      else {
+        this.#readable = Promise.withResolvers();
+        this.#stream.resume();
+        await this.#readable.promise;
+      }
     }
     throw new Error("the stream has closed");
   }
 
-  /** Lets the client send this many further bytes without a wait. The {@link receiver} must have room for them. */
-  allow(bytes: number): void {
-    if (this.receiver === undefined || this.isOver || 2 * bytes < INITIAL_WINDOW_BYTES) return;
-    this.#host.writer.frame(FrameType.WindowUpdate, 0, this.#id, uint32(bytes));
-    this.#receivedBytes -= bytes;
-  }
-
-  /** Sends the response's headers, from `encodeHeaders`. */
-  respond(headers: Uint8Array): void {
-    if (this.isOver) return;
-    this.hasResponded = true;
-    this.#host.writer.headers(this.#id, headers, 0);
+  /** Sends the response's headers. */
+  respond(headers: OutgoingHttpHeaders): void {
+    if (!this.isOver) this.#stream.respond(headers, { waitForTrailers: true });
   }
 
   /** Queues a part of the response. The bytes must not change afterwards. */
   write(bytes: Uint8Array): void {
     if (this.isOver || bytes.length === 0) return;
+    const isIdle = this.#unsentBytes === 0;
     this.#queue.push(bytes);
-    this.#queuedBytes += bytes.length;
-    this.#askForTurn();
+    this.#unsentBytes += bytes.length;
+    if (isIdle) this.#sendPiece();
   }
 
   /**
-   * If much data is queued, returns a promise that resolves when all has been sent or the stream has closed.
+   * If much data is unsent, returns a promise that resolves when all has been sent or the stream has closed.
    */
   drained(): Promise<void> | undefined {
-    if (this.#queuedBytes < QUEUED_BYTES_MAX) return this.#drained;
-    this.#drained ??= new Promise((resolve) => {
-      this.#wakeWriter = resolve;
-    });
-    return this.#drained;
+    if (this.#unsentBytes >= UNSENT_BYTES_MAX) this.#drained ??= Promise.withResolvers();
+    return this.#drained?.promise;
   }
 
-  /**
-   * Ends the response after its data. Without {@link respond}, `trailers` are its only headers. No listener
-   * runs during this call.
-   */
-  end(trailers?: Uint8Array): void {
+  /** Ends the response after its data. Without {@link respond}, `trailers` are its only headers. */
+  end(trailers: OutgoingHttpHeaders = {}): void {
     if (this.isOver) return;
-    this.isOver = true;
-    this.#trailers = trailers;
-    if (this.#queuedBytes === 0) queueMicrotask(() => this.#sendEnd());
-  }
-
-  /** Closes the stream at once, and tells the client. */
-  reset(code: number): void {
-    if (this.#closeListeners !== null) this.#host.sendReset(this.#id, code);
-    this.close();
-  }
-
-  /** Closes the stream without telling the client. */
-  close(): void {
-    const listeners = this.#closeListeners;
-    if (listeners === null) return;
-    this.#closeListeners = null;
-    this.isOver = true;
-    if (this.#queuedBytes > 0) {
-      this.#host.writer.senders.delete(this);
-      this.#queue.length = 0;
-      this.#queuedBytes = 0;
-      this.#onDrained();
+    this.#hasEnded = true;
+    const stream = this.#stream.resume();
+    if (!stream.headersSent) {
+      stream.respond(trailers, { endStream: true });
+      return this.#stopRequest();
     }
-    this.#host.onClosed(this.#id);
-    this.#wakeReader?.();
-    for (const listener of listeners) listener();
+    stream.once("wantTrailers", () => {
+      stream.sendTrailers(trailers);
+      this.#stopRequest();
+    });
+    if (this.#queue.length === 0) stream.end();
   }
 
-  /** Takes data from the client. `frameBytes` includes padding. */
-  onData(data: Buffer, frameBytes: number): void {
-    this.#receivedBytes += frameBytes;
-    this.#expectedBytes -= data.length;
-    if (this.#hasRequestEnded) return this.reset(ErrorCode.StreamClosed);
-    if (this.#receivedBytes > INITIAL_WINDOW_BYTES) return this.reset(ErrorCode.FlowControl);
-    if (this.#expectedBytes < 0) return this.reset(ErrorCode.Protocol);
+  /** Closes the stream at once, and tells the client of an internal error. */
+  reset(): void {
+    if (!this.#stream.destroyed) this.#stream.destroy(new Error("the stream is reset"));
+  }
 
-    if (this.receiver !== undefined) {
-      this.#renewWindow();
-      return this.receiver.onData(data);
+  #onData(chunk: Buffer): void {
+    if (this.isOver) return;
+    if (this.receiver !== undefined) return this.receiver.onData(chunk);
+    this.#unread.push(chunk);
+    this.#stream.pause();
+    this.#readable?.resolve();
+  }
+
+  #sendPiece(): void {
+    const parts: Uint8Array[] = [];
+    let length = 0;
+    while (length < PIECE_BYTES && this.#queue.length > 0) {
+      const first = this.#queue.shift() as Uint8Array;
+      const part = first.subarray(0, PIECE_BYTES - length);
+      if (part.length < first.length) this.#queue.unshift(first.subarray(part.length));
+      parts.push(part);
+      length += part.length;
     }
-    if (data.length > 0) this.#unread = (this.#unread ?? new Writer(data.length)).raw(data);
-    this.#wakeReader?.();
+    this.#stream.write(parts.length === 1 ? parts[0] : Buffer.concat(parts), () => this.#onSent(length));
+    if (this.#hasEnded && this.#queue.length === 0) this.#stream.end();
   }
 
-  /** Called for a further block of headers. After the request's end, any block is STREAM_CLOSED (RFC 9113, 5.1). */
-  onTrailers(areValid: boolean): void {
-    if (areValid || this.#hasRequestEnded) this.onEnd();
-    else this.reset(ErrorCode.Protocol);
-  }
-
-  /** Called when the client has ended its request. */
-  onEnd(): void {
-    if (this.#closeListeners === null) return;
-    if (this.#hasRequestEnded) return this.reset(ErrorCode.StreamClosed);
-    if (this.#expectedBytes > 0) return this.reset(ErrorCode.Protocol);
-
-    this.#hasRequestEnded = true;
-    this.receiver?.onEnd();
-    this.#wakeReader?.();
-  }
-
-  /**
-   * Called when the client has enlarged the stream's window, or with 0 when it has changed the windows of all
-   * streams.
-   */
-  onWindow(bytes: number): void {
-    this.#credit += bytes;
-    if (this.#credit + this.#host.writer.streamWindow > UINT31_MAX) this.reset(ErrorCode.FlowControl);
-    else if (this.#queuedBytes > 0) this.#askForTurn();
-  }
-
-  /** Writes one frame in the stream's turn. Returns whether the stream could write more. */
-  sendNext(bytesMax: number): boolean {
-    const { writer } = this.#host;
-    const first = this.#queue[0] as Uint8Array;
-    const length = Math.min(first.length, bytesMax, this.#credit + writer.streamWindow);
-    if (length <= 0) return false;
-    if (length === first.length) this.#queue.shift();
-    else this.#queue[0] = first.subarray(length);
-    writer.frame(FrameType.Data, 0, this.#id, length === first.length ? first : first.subarray(0, length));
-    writer.window -= length;
-    this.#credit -= length;
-    this.#sentBytes += length;
-    this.#queuedBytes -= length;
-    if (this.#queuedBytes > 0) return true;
-    this.#onDrained();
-    if (this.isOver) this.#sendEnd();
-    return false;
-  }
-
-  #askForTurn(): void {
-    this.#host.writer.senders.add(this);
-    this.#host.writer.schedule();
+  #onSent(length: number): void {
+    if (this.#isClosed) return;
+    this.progress += length;
+    this.#unsentBytes -= length;
+    if (this.#unsentBytes > 0) this.#sendPiece();
+    else this.#onDrained();
   }
 
   #onDrained(): void {
+    this.#drained?.resolve();
     this.#drained = undefined;
-    this.#wakeWriter?.();
-    this.#wakeWriter = undefined;
   }
 
-  #sendEnd(): void {
-    if (this.#closeListeners === null) return;
-    const { writer } = this.#host;
-    if (this.#trailers === undefined) writer.frame(FrameType.Data, Flag.EndStream, this.#id, NO_DATA);
-    else writer.headers(this.#id, this.#trailers, Flag.EndStream);
-    // A reset without an error tells the client that the rest of its request is not needed.
-    if (this.#hasRequestEnded) this.close();
-    else this.reset(ErrorCode.None);
+  /** A reset without an error tells the client that the rest of its request is not needed. It follows the trailers. */
+  #stopRequest(): void {
+    if (!this.#stream.readableEnded) setImmediate(() => this.#stream.close());
   }
 
-  #renewWindow(): void {
-    if (2 * this.#receivedBytes < INITIAL_WINDOW_BYTES || this.#hasRequestEnded) return;
-    this.#host.writer.frame(FrameType.WindowUpdate, 0, this.#id, uint32(this.#receivedBytes));
-    this.#receivedBytes = 0;
+  #onClosed(): void {
+    const listeners = this.#closeListeners ?? [];
+    this.#closeListeners = null;
+    this.#queue.length = 0;
+    this.#unsentBytes = 0;
+    this.#onDrained();
+    this.#readable?.resolve();
+    for (const listener of listeners) listener();
   }
 }

@@ -6,7 +6,7 @@ import type { AddressShares } from "../../http/address-shares.ts";
 import { HttpError } from "../../http/http-error.ts";
 import { readBody } from "../../http/read-body.ts";
 import { destroyWhenStalled } from "../../http/stall.ts";
-import { type Call, takeBytes } from "../call.ts";
+import { type Call, firstOf, takeBytes } from "../call.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { LongResponse } from "../long-response.ts";
@@ -228,9 +228,4 @@ export class JsonCall implements Call {
     clearTimeout(this.#stallTimer);
     this.#stallTimer = destroyWhenStalled(this.#response, GRPC_LIMITS.stallMillis);
   }
-}
-
-/** Node joins the values of a repeated header, and etcd reads the first. */
-function firstOf(values: string | string[] | undefined): string | undefined {
-  return values?.toString().split(", ", 1)[0];
 }
