@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { readClientId } from "@destiny/node/configuration/key-files";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
@@ -18,7 +19,7 @@ interface Up {
 /** For a hang only: the machine may be slow. */
 const PATIENCE = { timeout: 60_000 };
 
-const SURVIVES = /survives crashes and faults of 1 of its 3 replicas, but no intruder.*dqpbft/;
+const SURVIVES = /survives crashes and faults of 1 of its 3 replicas, but no intruder/;
 
 let browser: Browser;
 let command: Command;
@@ -97,6 +98,18 @@ test("a command is followed to its proof, and the cluster survives a kill that t
   await page.getByText("Proven").waitFor(PATIENCE);
   await row(page, "greeting").getByText('"one"').waitFor(PATIENCE);
 
+  const stored = async () => (await fetch(`${cluster.replicas[1]?.http}/kv/greeting`)).text();
+  await page.getByLabel("Value").clear();
+  // Unlike `fill`, this keeps to the limits of an input, as pasting does.
+  await page.keyboard.insertText("x".repeat(5_000));
+  await page.getByRole("button", { name: "Put" }).click();
+  await expect.poll(async () => (await stored()).length, PATIENCE).toBe(5_000);
+  await page.getByLabel("Key").fill("k".repeat(2_000));
+  await page.getByRole("button", { name: "Put" }).click();
+  await page.getByRole("alert").getByText("A key has 1 to 1024 bytes.").waitFor(PATIENCE);
+  expect(complaints.splice(0)).toEqual([expect.stringContaining("400")]);
+  await page.getByLabel("Key").fill("greeting");
+
   await page.getByRole("button", { name: "Send commands" }).click(PATIENCE);
   await until("some are answered", async () => (await answered(page)) > 20);
   await page.getByRole("button", { name: "Kill replica 0" }).press("Enter");
@@ -112,10 +125,7 @@ test("a command is followed to its proof, and the cluster survives a kill that t
   await page.getByRole("button", { name: "Pause" }).click();
   await page.getByText(/, 0 failed/).waitFor(PATIENCE);
   await put(page, "two");
-  await until("another gateway has it", async () => {
-    const answer = await fetch(`${cluster.replicas[1]?.http}/kv/greeting`);
-    return (await answer.text()) === "two";
-  });
+  await until("another gateway has it", async () => (await stored()) === "two");
 
   await page.getByRole("button", { name: "Start replica 0" }).click();
   await says(page, "All 3 replicas work.");
@@ -125,7 +135,7 @@ test("a command is followed to its proof, and the cluster survives a kill that t
   expect(complaints).toEqual([]);
 });
 
-test("a visitor without the key sees the page, and can change nothing", async () => {
+test("a visitor without the key sees the page, and can change nothing until the full address is pasted", async () => {
   const { origin } = new URL(cluster.page);
   const { page } = await open(origin);
   await says(page, "All 3 replicas work.");
@@ -138,6 +148,11 @@ test("a visitor without the key sees the page, and can change nothing", async ()
   ] as const) {
     expect((await fetch(`${origin}${path}`, { method })).status).toBe(403);
   }
+  expect((await fetch(`${origin}/events`)).status).toBe(403);
+
+  await page.goto(cluster.page);
+  await page.getByRole("button", { name: "Kill replica 1" }).waitFor(PATIENCE);
+  expect(page.url()).not.toContain("key");
 });
 
 test("a page with the key of an earlier start says what to do, and grows no wider", async () => {
@@ -175,6 +190,8 @@ test("the pages of a service name it, call it by a form, and show its events, wi
   }
   await page.getByRole("button", { name: "Call" }).click();
   expect(await page.getByLabel("Result").textContent(PATIENCE)).toContain('"count": 1');
+  const caller = readClientId(join(folder, "client.key"));
+  await page.getByText(`The caller is client.key, with the id ${caller}.`).waitFor(PATIENCE);
   await gateway.page.getByRole("button", { name: "Call" }).click();
   expect(await gateway.page.getByRole("alert").textContent(PATIENCE)).toBe(`${text} is there already`);
   for (const each of [page, gateway.page]) {
@@ -189,10 +206,21 @@ test("the pages of a service name it, call it by a form, and show its events, wi
   await page.getByLabel("Argument").fill('{"text":"after the kill","stars":1}');
   await page.getByRole("button", { name: "Call" }).click();
   await page.getByRole("list", { name: "Events" }).getByText("after the kill").waitFor(PATIENCE);
+  await page.getByLabel("Result").getByText(`"by": "${caller}"`).waitFor(PATIENCE);
+  const answeredAt = Date.now();
   await row(page, "notes").getByRole("button").click(PATIENCE);
   await row(page, "1").getByText("after the kill").waitFor(PATIENCE);
   const refused = await fetch(`${new URL(cluster.page).origin}/call/all`, { method: "POST" });
   expect(refused.status, "a call needs the page's key").toBe(403);
+
+  await page.getByRole("tab", { name: "Calls" }).click();
+  // Only a call that runs 2 s after it was made counts as late.
+  await pause(2_000);
+  await page.getByRole("button", { name: "Start replica 0" }).click();
+  await page.getByRole("heading", { name: "Data at replica 0" }).waitFor(PATIENCE);
+  const missed = page.locator("#data tr", { hasText: "after the kill" });
+  await missed.getByText(/by the caller's clock; ran here/).waitFor(PATIENCE);
+  expect(Date.parse(String(await missed.locator("time").getAttribute("title")))).toBeLessThan(answeredAt);
 });
 
 test("a service's data needs the page's key and origin, and a replica's gateway does not serve it", async () => {
@@ -296,6 +324,7 @@ async function expectCosts(
     .subscribe(() => undefined);
   const cells = () => row(page, "live total").locator("td").allTextContents();
   await expect.poll(cells, PATIENCE).toEqual(["total", "1", "1", expect.stringMatching(/^\d+$/), "nothing"]);
+  await page.getByText("These counts are of replica 0 alone.").waitFor(PATIENCE);
   unsubscribe();
   expect(logOf(directory)).toContain("query nears its limit of work");
   const { stdout } = await destiny("data", "calls", "--dir", directory);

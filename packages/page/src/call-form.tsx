@@ -9,12 +9,12 @@ interface CallProps {
   readonly service: ServiceFacts;
   readonly mayCall: boolean;
   /** Who makes the calls, if not the gateway. */
-  readonly user: string | undefined;
+  readonly ownCaller: string | undefined;
   readonly follow: (place: OrderPosition) => void;
 }
 
 /** Names the service, and calls its commands and queries. */
-export function CallForm({ service, mayCall, user, follow }: CallProps): JSX.Element {
+export function CallForm({ service, mayCall, ownCaller, follow }: CallProps): JSX.Element {
   const { name, version, functions: calls } = service;
   const [chosen, choose] = useState("");
   // An edit of the service may move or remove the chosen call.
@@ -44,7 +44,7 @@ export function CallForm({ service, mayCall, user, follow }: CallProps): JSX.Ele
             key={JSON.stringify(call)}
             call={call}
             caller={service.caller}
-            user={user}
+            ownCaller={ownCaller}
             follow={follow}
           />
         </>
@@ -53,12 +53,12 @@ export function CallForm({ service, mayCall, user, follow }: CallProps): JSX.Ele
   );
 }
 
-interface ArgumentsProps extends Pick<CallProps, "follow" | "user"> {
+interface ArgumentsProps extends Pick<CallProps, "follow" | "ownCaller"> {
   readonly call: ServiceFacts["functions"][number];
   readonly caller: string;
 }
 
-function Arguments({ call, caller, user, follow }: ArgumentsProps): JSX.Element {
+function Arguments({ call, caller, ownCaller, follow }: ArgumentsProps): JSX.Element {
   const [usesJson, setUsesJson] = useState(false);
   const [texts, setTexts] = useState<readonly string[]>([]);
   const [called, setCalled] = useState<Called | null>(null);
@@ -96,12 +96,12 @@ function Arguments({ call, caller, user, follow }: ArgumentsProps): JSX.Element 
       </div>
       {failure !== "" && <p role="alert">{failure}</p>}
       {called !== null && <output aria-label="Result">{JSON.stringify(called.result, undefined, 2)}</output>}
-      {user === undefined ? (
+      {ownCaller === undefined ? (
         <p class="hint">
           The caller is the gateway's own key, not yours: <code>{called?.caller ?? caller}</code>
         </p>
       ) : (
-        <p class="hint">The caller is {user}.</p>
+        <p class="hint caller">The caller is {ownCaller}.</p>
       )}
     </form>
   );

@@ -22,7 +22,7 @@ export function Events(): JSX.Element {
       <h2 id="events">Events</h2>
       {!isOpen && <p class="hint">Connecting to the stream of events …</p>}
       {isOpen && events.length === 0 && (
-        <p class="hint">Events appear here when a command emits them and the gateway's key may read them.</p>
+        <p class="hint">Events appear here when a command emits them and the form's caller may read them.</p>
       )}
       <ol aria-labelledby="events">
         {events.map(({ cursor, type, data }) => (

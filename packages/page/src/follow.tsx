@@ -77,16 +77,11 @@ function Write({ follow, obstacle }: Pick<FollowProps, "follow" | "obstacle">): 
     <form onSubmit={submit}>
       <label>
         Key
-        <input
-          value={name}
-          required
-          maxLength={256}
-          onInput={(event) => setName(event.currentTarget.value)}
-        />
+        <input value={name} required onInput={(event) => setName(event.currentTarget.value)} />
       </label>
       <label>
         Value
-        <input value={value} maxLength={4096} onInput={(event) => setValue(event.currentTarget.value)} />
+        <input value={value} onInput={(event) => setValue(event.currentTarget.value)} />
       </label>
       <button type="submit" class="primary" aria-disabled={waiting}>
         {waiting ? "Waiting …" : "Put"}

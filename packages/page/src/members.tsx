@@ -11,21 +11,21 @@ interface ChangeButtonProps {
   readonly name: string;
   readonly label: string;
   readonly does: string;
+  /** Whether the user must confirm the change, because it cannot be undone. */
+  readonly isFinal?: boolean;
   readonly isBusy: boolean;
 }
 
 /** A button that begins a change of members. */
-export function ChangeButton({ path, name, label, does, isBusy }: ChangeButtonProps): JSX.Element {
+export function ChangeButton({ path, name, label, does, isFinal, isBusy }: ChangeButtonProps): JSX.Element {
   const { busy, failure, press } = useAction();
+  const begin = (): void => {
+    if (busy || isBusy || (isFinal && !confirm(`${label}?\n\n${does}`))) return;
+    press(() => changeMembers(path));
+  };
   return (
     <>
-      <button
-        type="button"
-        aria-disabled={busy || isBusy}
-        title={does}
-        aria-label={label}
-        onClick={() => isBusy || press(() => changeMembers(path))}
-      >
+      <button type="button" aria-disabled={busy || isBusy} title={does} aria-label={label} onClick={begin}>
         {name}
       </button>
       {failure !== "" && <span role="alert">{failure}</span>}

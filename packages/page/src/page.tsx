@@ -9,6 +9,7 @@ import { Background, FailureNotice } from "./background.tsx";
 import { CallForm } from "./call-form.tsx";
 import { Charts } from "./charts.tsx";
 import { Data } from "./data/data.tsx";
+import { beginningEpochOf, type SeenEpoch, seeEpoch } from "./epoch-change.ts";
 import { Events } from "./events.tsx";
 import { Follow } from "./follow.tsx";
 import { Headline } from "./headline.tsx";
@@ -25,13 +26,14 @@ const LIVE_PERIOD_MILLIS = 1_000;
 const SERVICE_PERIOD_MILLIS = 1_000;
 
 export function Page(): JSX.Element {
-  const { report, lostSince } = useLive();
+  const { report, epoch, lostSince } = useLive();
   const lost = lostSince !== null && <Lost since={lostSince} seen={report !== null} />;
-  return report === null ? <Empty lost={lost} /> : <Cluster report={report} lost={lost} />;
+  return report === null ? <Empty lost={lost} /> : <Cluster report={report} epoch={epoch} lost={lost} />;
 }
 
 interface ClusterProps {
   readonly report: LiveReport;
+  readonly epoch: SeenEpoch | null;
   readonly lost: JSX.Element | false;
 }
 
@@ -40,11 +42,12 @@ function whereOf({ local, replicas }: LiveReport): string {
   return local.regions === undefined ? "on this machine" : "on this machine, with emulated links";
 }
 
-function Cluster({ report, lost }: ClusterProps): JSX.Element {
+function Cluster({ report, epoch, lost }: ClusterProps): JSX.Element {
   const [place, follow] = useState<OrderPosition | null>(null);
   const { cluster, local, at, replicas } = report;
   const statuses = replicas.map(({ status }) => status);
-  const view = clusterView({ cluster, statuses, processes: local?.processes ?? null, at });
+  const beginningEpoch = beginningEpochOf(epoch, at);
+  const view = clusterView({ cluster, statuses, processes: local?.processes ?? null, at, beginningEpoch });
   const series = seriesOf(replicas, { at, n: view.replicas.length });
   const hasAccess = local === null ? statuses.some(({ isHttpOpen }) => isHttpOpen) : key !== null;
   const mayWrite = cluster.keyValue && hasAccess;
@@ -58,7 +61,7 @@ function Cluster({ report, lost }: ClusterProps): JSX.Element {
         <FailureNotice statuses={statuses} />
         <Headline view={view} traffic={mayWrite && local !== null ? local.traffic : null} />
         <Survival report={report} />
-        <OwnService service={service} mayCall={hasAccess} user={local?.user} follow={follow} />
+        <OwnService service={service} mayCall={hasAccess} ownCaller={local?.caller} follow={follow} />
         <Background statuses={statuses} />
         {!cluster.keyValue && data}
         <Charts report={report} series={series} members={view.replicas.map(({ member }) => member)} />
@@ -118,15 +121,21 @@ function epochOf({ replicas }: LiveReport): string {
 interface OwnServiceProps {
   readonly service: ServiceFacts | null;
   readonly mayCall: boolean;
-  readonly user: string | undefined;
+  readonly ownCaller: string | undefined;
   readonly follow: (place: OrderPosition) => void;
 }
 
-function OwnService({ service, mayCall, user, follow }: OwnServiceProps): JSX.Element | null {
+function OwnService({ service, mayCall, ownCaller, follow }: OwnServiceProps): JSX.Element | null {
   if (service === null) return null;
   return (
     <div class="service">
-      <CallForm key={service.version} service={service} mayCall={mayCall} user={user} follow={follow} />
+      <CallForm
+        key={service.version}
+        service={service}
+        mayCall={mayCall}
+        ownCaller={ownCaller}
+        follow={follow}
+      />
       {mayCall && <Events />}
     </div>
   );
@@ -188,21 +197,23 @@ function Survival({ report }: { readonly report: LiveReport }): JSX.Element {
  */
 interface Live {
   readonly report: LiveReport | null;
+  readonly epoch: SeenEpoch | null;
   readonly lostSince: number | null;
 }
 
 /** Asks every second, unless nobody looks. */
 function useLive(): Live {
-  const [live, setLive] = useState<Live>({ report: null, lostSince: null });
+  const [live, setLive] = useState<Live>({ report: null, epoch: null, lostSince: null });
   useEffect(() => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let ended = false;
     const ask = async (): Promise<void> => {
       try {
         const report = await fetchLive();
-        setLive({ report, lostSince: null });
+        const statuses = report.replicas.map(({ status }) => status);
+        setLive(({ epoch }) => ({ report, epoch: seeEpoch(epoch, statuses, report.at), lostSince: null }));
       } catch {
-        setLive((before) => ({ report: before.report, lostSince: before.lostSince ?? Date.now() }));
+        setLive((before) => ({ ...before, lostSince: before.lostSince ?? Date.now() }));
       }
       if (!ended && !document.hidden) timer = setTimeout(ask, LIVE_PERIOD_MILLIS);
     };

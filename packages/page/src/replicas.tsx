@@ -153,6 +153,7 @@ function MemberControls({
         name="Replace"
         label={`Replace replica ${member}`}
         does={replaces}
+        isFinal
         isBusy={isBusy}
       />
       <ChangeButton
@@ -160,6 +161,7 @@ function MemberControls({
         name="Remove"
         label={`Remove replica ${member}`}
         does={removes}
+        isFinal
         isBusy={isBusy}
       />
     </div>

@@ -42,6 +42,11 @@ function takeKey(): string | null {
   return sessionStorage.getItem(KEY_STORE);
 }
 
+/** A browser loads nothing when only the fragment changes, as when the printed address is pasted into an open tab. */
+export function reloadOnNewKey(): void {
+  addEventListener("hashchange", () => takeKey() === key || location.reload());
+}
+
 export async function fetchLive(): Promise<LiveReport> {
   return (await call("/live")).json();
 }

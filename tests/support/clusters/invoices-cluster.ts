@@ -36,6 +36,7 @@ export async function withInvoices(use: (cluster: InvoicesCluster) => Promise<vo
     "--clients",
     clients,
     "--named",
+    "--no-relay-only",
   ]);
   try {
     await until(

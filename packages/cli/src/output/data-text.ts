@@ -12,9 +12,11 @@ import {
 import {
   FUNCTION_COLUMNS,
   LIVE_COLUMNS,
+  lateText,
   personalText,
   shareText,
   usageText,
+  watchersText,
 } from "@destiny/node/data/usage-text";
 import { formatFailure } from "./failure-text.ts";
 import { formatTable } from "./print.ts";
@@ -51,7 +53,9 @@ function listOf(report: Listed, question: DataQuestion): string {
   if (report.view === "state") return entriesOf(report.rows, question);
   if (report.view === "calls") return report.rows.map(callOf).join("\n");
   if (report.view === "functions")
-    return [functionsOf(report.rows), liveQueriesOf(report.rows)].filter(Boolean).join("\n\n");
+    return [functionsOf(report.rows), liveQueriesOf(report.rows, report.replica)]
+      .filter(Boolean)
+      .join("\n\n");
   if (report.view === "attachments") return attachmentsOf(report.rows);
   if (report.view === "failures") return report.rows.map(formatFailure).join("\n");
   if (report.view === "scheduled") {
@@ -94,7 +98,7 @@ function functionsOf(rows: readonly FunctionRow[]): string {
   );
 }
 
-function liveQueriesOf(functions: readonly FunctionRow[]): string {
+function liveQueriesOf(functions: readonly FunctionRow[], replica: number): string {
   const rows = functions
     .flatMap(({ live }) => live ?? [])
     .map((live) => [
@@ -103,7 +107,7 @@ function liveQueriesOf(functions: readonly FunctionRow[]): string {
       personalText(live),
     ]);
   const headings = ["live query", ...LIVE_COLUMNS.map(([heading]) => heading.toLowerCase()), "personal by"];
-  return rows.length === 0 ? "" : table(headings, rows);
+  return rows.length === 0 ? "" : `${table(headings, rows)}\n\n${watchersText(replica)}`;
 }
 
 function entriesOf(rows: readonly EntryRow[], { path, index }: DataQuestion): string {
@@ -121,6 +125,7 @@ function entriesOf(rows: readonly EntryRow[], { path, index }: DataQuestion): st
 function callOf(row: CallRow): string {
   const { kind, name, argument, result, refusal, error, stack, output } = row;
   const details = {
+    time: lateText(row),
     argument: cell(json(argument)),
     printed: output,
     result: cell(json(result)),

@@ -11,11 +11,18 @@ import { isThere } from "@destiny/system/files/read-text";
  * a gateway's key if `client.key` was removed. Otherwise no seed is returned, and the client draws a new key.
  */
 export function admittedKey(cluster: LocalCluster): { readonly seed?: Uint8Array } {
-  const { admission } = cluster.genesis;
-  if (admission.type === "anyone") return {};
-  const path = join(cluster.directory, CLUSTER_FILES.clientKey);
-  const seed = isThere(path) ? readClientKey(path) : null;
-  if (seed !== null && admission.clients.includes(publicKeyOf(seed))) return { seed };
+  if (cluster.genesis.admission.type === "anyone") return {};
   const [running = 0] = cluster.processes.keys();
-  return { seed: readSubmitterKey(cluster.replicaDirectory(running)) };
+  return { seed: admittedClientKey(cluster) ?? readSubmitterKey(cluster.replicaDirectory(running)) };
+}
+
+/** The seed in the cluster's `client.key`; undefined if the file is missing, or the cluster does not admit the key. */
+export function admittedClientKey({
+  directory,
+  genesis: { admission },
+}: LocalCluster): Uint8Array | undefined {
+  const path = join(directory, CLUSTER_FILES.clientKey);
+  if (!isThere(path)) return undefined;
+  const seed = readClientKey(path);
+  return admission.type === "anyone" || admission.clients.includes(publicKeyOf(seed)) ? seed : undefined;
 }

@@ -3,6 +3,7 @@ import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import type { LiveReport, ReplicaLive, SlotReport } from "@destiny/node/live/live-report";
 import { urlOf } from "@destiny/operator/local/fetch-status";
+import type { ForwardTarget } from "./forward.ts";
 
 const TIMEOUT_MILLIS = 2_000;
 /** How long {@link Gateways.live} waits, so that a silent replica does not delay the others' reports. */
@@ -47,9 +48,10 @@ export class Gateways {
     );
   }
 
-  /** The first of these replicas that has a gateway, and the gateway's address. */
-  firstOf(running: readonly ReplicaId[]): readonly [ReplicaId, string] | undefined {
-    return [...this.#urls].find(([replica]) => running.includes(replica));
+  /** The gateway of the first of these replicas that has one. */
+  firstOf(running: readonly ReplicaId[]): ForwardTarget | undefined {
+    const url = running.map((replica) => this.#urls.get(replica)).find(Boolean);
+    return url === undefined ? undefined : { url };
   }
 
   /** What the running replicas know of a slot of the global order. */

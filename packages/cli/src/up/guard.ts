@@ -34,18 +34,13 @@ export function guard({ method, headers }: Asked, { port, key }: PageAccess): vo
   if (origin !== undefined && origin.toLowerCase() !== `http://${host.toLowerCase()}`) {
     throw new HttpError(403, "origin", "Only the page itself may do this.");
   }
-  if (!hasKey({ headers }, key)) {
-    throw new HttpError(
-      403,
-      "key",
-      "Open the address that destiny up has printed: it holds the key to this.",
-    );
-  }
+  demandKey({ headers }, key);
 }
 
-/** Whether a request has the key from the page's address. */
-export function hasKey({ headers }: Asked, key: string): boolean {
-  return isOperatorSecret(headers[KEY_HEADER], key);
+/** Throws an {@link HttpError} unless a request has the key from the page's address. */
+export function demandKey({ headers }: Asked, key: string): void {
+  if (isOperatorSecret(headers[KEY_HEADER], key)) return;
+  throw new HttpError(403, "key", "Open the address that destiny up has printed: it holds the key to this.");
 }
 
 /** Whether a `Host` header names this machine and this port. */

@@ -16,13 +16,14 @@ import type { LocalCluster } from "@destiny/operator/local/local-cluster";
 import type { Placement } from "@destiny/operator/local/placement";
 import { http } from "@destiny/system/network/http";
 import { regionsOf } from "../wan/regions.ts";
-import { forward, isForGateway } from "./forward.ts";
+import { forward, isForGateway, needsCaller } from "./forward.ts";
 import { Gateways } from "./gateways.ts";
-import { guard, hasKey } from "./guard.ts";
+import { demandKey, guard } from "./guard.ts";
 import { LOCAL_ADVICE } from "./local-advice.ts";
 import { type MemberChange, MemberChanges } from "./member-changes.ts";
+import { defaultCallerOf, type PageCaller } from "./page-caller.ts";
 import { PageClients } from "./page-clients.ts";
-import { callAsUser, type PageUser } from "./page-user.ts";
+import type { PageGateway } from "./page-gateway.ts";
 import { ACTIONS, type Action, type ReplicaSwitches } from "./replica-switches.ts";
 import { Traffic } from "./traffic.ts";
 
@@ -44,8 +45,8 @@ const DONE: Answer = { status: 204, headers: {}, body: "" };
  * the replicas, so it survives the loss of any of them. It listens on loopback only.
  */
 export class PageServer {
-  /** Who makes the calls of the page's form. Without a user, a gateway calls with its own key. */
-  user: PageUser | undefined;
+  /** May be replaced until the page's address is given out. */
+  caller: PageCaller;
   readonly #cluster: LocalCluster;
   readonly #switches: ReplicaSwitches;
   readonly #placement: Placement | undefined;
@@ -55,8 +56,10 @@ export class PageServer {
   readonly #changes: MemberChanges;
   readonly #traffic = new Traffic();
   #clients: Promise<PageClients> | null = null;
+  #ownGateway: Promise<PageGateway> | null = null;
 
   private constructor(cluster: LocalCluster, switches: ReplicaSwitches, placement?: Placement) {
+    this.caller = defaultCallerOf(cluster);
     this.#placement = placement;
     this.#cluster = cluster;
     this.#switches = switches;
@@ -100,8 +103,8 @@ export class PageServer {
     this.#traffic.stop();
     this.#server.close();
     this.#server.closeAllConnections();
-    const clients = await this.#clients?.catch(() => null);
-    await clients?.close();
+    for (const opening of [this.#clients, this.#ownGateway])
+      await (await opening?.catch(() => null))?.close();
   }
 
   get #port(): number {
@@ -130,8 +133,6 @@ export class PageServer {
   async #answer(request: IncomingMessage, response: ServerResponse): Promise<Answer | null> {
     guard(request, { port: this.#port, key: this.#key });
     refuseConditions(request);
-    if (this.user !== undefined && request.method === "POST" && request.url?.startsWith("/call/"))
-      return { status: 200, ...(await callAsUser(request, this.#cluster.directory, this.user)) };
     if (isForGateway(request)) {
       await this.#forward(request, response);
       return null;
@@ -154,11 +155,17 @@ export class PageServer {
     throw new HttpError(405, "method", "This path takes GET.");
   }
 
-  #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [replica, gateway] = this.#gateways.firstOf(this.#running) ?? [];
-    const isOperator = replica !== undefined && hasKey(request, this.#key);
-    const folder = isOperator ? this.#cluster.replicaDirectory(replica) : undefined;
-    return forward(request, response, gateway, folder);
+  async #forward(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    if (!needsCaller(request)) return forward(request, response, this.#gateways.firstOf(this.#running));
+    demandKey(request, this.#key);
+    this.#ownGateway ??= import("./page-gateway.ts").then(({ openPageGateway }) =>
+      openPageGateway(this.#cluster, this.caller),
+    );
+    const gateway = await this.#ownGateway.catch((error: unknown) => {
+      this.#ownGateway = null;
+      throw new HttpError(503, "down", errorText(error));
+    });
+    return forward(request, response, gateway);
   }
 
   async #read(path: string): Promise<Answer> {
@@ -203,7 +210,7 @@ export class PageServer {
         events: this.#switches.events.map(byMember),
         traffic: this.#traffic.report,
         regions: regionsOf(genesis, this.#placement),
-        user: this.user?.description,
+        caller: this.caller.description,
       },
     };
   }

@@ -23,6 +23,7 @@ import {
 import { subjectOf } from "@destiny/runtime/determinism/output/service-log";
 import { reportText } from "@destiny/runtime/determinism/output/service-report";
 import { liveQueryReportsOf } from "../observability/live-query-report.ts";
+import { timeOfCall } from "./call-time.ts";
 import type { CallRow, EventRow, FunctionRow, Invoked, Rows, ScheduledRow } from "./data-report.ts";
 import { type Asked, numbersIn, takeRows, textOrHex } from "./rows.ts";
 
@@ -98,10 +99,10 @@ export function eventRows({ events }: Activity, asked: Asked): Rows<EventRow> {
 }
 
 function callRowOf(call: RecentCall, names: Activity["names"]): CallRow {
-  const { number, at, operation, occasion, outcome, output } = call;
+  const { number, operation, occasion, outcome, output } = call;
   return {
     number,
-    at,
+    ...timeOfCall(call),
     kind: subjectOf(call),
     id: idOf(call),
     usage: call.usage,

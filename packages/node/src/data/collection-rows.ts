@@ -26,16 +26,31 @@ export function collectionRows(views: ReadonlyMap<string, CollectionView>, asked
   );
 }
 
-/** A prefix is the first parts of a list, or its first part alone. For numbers, it selects that number. */
+/** For numbers, a prefix selects that number. */
 function typedKeys(view: CollectionView, { prefix, reverse, after, limit }: Asked): string[] {
   const [first] = view.collection.keys({ limit: 1 });
   if (first === undefined) return [];
   if (prefix && !Array.isArray(first)) return view.collection.has(keyIn(view, prefix)) ? [prefix] : [];
   const range = {
-    ...(prefix && { prefix: [parsedIfJson(prefix)].flat() as unknown }),
+    ...(prefix && boundsOfLists(prefix, typeof (first as readonly unknown[])[0] === "string")),
     after: after && keyIn(view, after),
   };
   return [...view.collection.keys({ ...range, reverse, limit: limit + 1 } as Range<IndexKey>)].map(textOf);
+}
+
+/**
+ * The lists that begin with what an operator has typed: the JSON of whole first parts, that JSON as far as it is typed,
+ * or the beginning of the first part.
+ */
+function boundsOfLists(typed: string, beginsWithText: boolean): object {
+  const whole = [typed, `${typed.replace(/,\s*$/, "")}]`].map(parsedIfJson).find(Array.isArray);
+  if (whole !== undefined) return whole.length === 0 ? {} : { prefix: whole };
+  const begun = parsedIfJson(`${typed}"]`);
+  const first = parsedIfJson(typed);
+  if (!Array.isArray(begun) && !beginsWithText) return { prefix: [first] };
+  const parts = Array.isArray(begun) ? begun : [typeof first === "string" ? first : typed];
+  // Feature level 9 has no `startsWith`. U+FFFF is no character, and sorts after all that are.
+  return { from: parts, to: parts.with(-1, `${parts.at(-1)}\uffff`) };
 }
 
 /** An operator reads and types a key that is a number or a list as JSON. */

@@ -45,8 +45,8 @@ export async function openDataPort(
   directory: string,
   log: HostLog,
   read: Read,
-  secret: string = drawOperatorSecret(),
 ): Promise<() => Promise<void>> {
+  const secret = drawOperatorSecret();
   const file = join(directory, FILES.dataAccess);
   const server = http.createServer({ requestTimeout: TIMEOUT_MILLIS }, async (request, response) => {
     const left = new AbortController();

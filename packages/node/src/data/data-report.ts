@@ -74,7 +74,7 @@ export interface Invoked {
   /** A certified user of the organisation `callerName`. */
   readonly user?: string | undefined;
   readonly roles?: readonly string[] | undefined;
-  /** Milliseconds since 1970; null for a call that was replayed after a restart. */
+  /** Milliseconds since 1970; null for a replayed call that has no time of its own. */
   readonly at: number | null;
 }
 
@@ -82,6 +82,8 @@ export interface Invoked {
 export interface CallRow extends Invoked {
   readonly number: number;
   readonly kind: string;
+  /** Present if `at` is not by this machine's clock. `ranAt` is; it is null for a call that was replayed after a restart. */
+  readonly late?: { readonly clock: "agreed" | "caller"; readonly ranAt: number | null };
   /** The `callId` of the caller's error, and of the log. */
   readonly id: string;
   readonly usage?: CallUsage | undefined;

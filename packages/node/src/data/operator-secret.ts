@@ -5,9 +5,6 @@ import { FILES } from "../configuration/replica-files.ts";
 
 const SECRET_BYTES = 32;
 
-/** The header with which the page of `destiny up` calls the service through a gateway, in place of a token. */
-export const OPERATOR_HEADER = "destiny-operator";
-
 /** Draws the secret by which a request shows that its sender can read the replica's folder. */
 export function drawOperatorSecret(): string {
   return randomBytes(SECRET_BYTES).toString("hex");

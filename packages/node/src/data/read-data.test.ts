@@ -1,4 +1,5 @@
 import { FaultModel } from "@destiny/core/kernel/fault-model";
+import { TICKS_PER_MILLI } from "@destiny/core/kernel/ids";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeRequest } from "@destiny/core/key-value/requests";
 import { PartEntries } from "@destiny/core/replica/checkpoints/forms/tree-form";
@@ -21,6 +22,7 @@ import { expect, test } from "vitest";
 import { DATA_LIMITS, type DataQuestion } from "./data-report.ts";
 import { type DataSource, readData } from "./read-data.ts";
 import { allOfStore } from "./store-rows.ts";
+import { lateText } from "./usage-text.ts";
 
 const CALLER = "a".repeat(32);
 const range = (length: number): number[] => Array.from({ length }, (_, index) => index);
@@ -260,4 +262,69 @@ test("keys that are numbers and lists are shown and taken as JSON", () => {
   expect(column(source, { path: ["lines"], index: "down", prefix: "-9" }, "indexKey")).toEqual([-9]);
   expect(() => column(source, { path: ["lines", "[b,-1]"] })).toThrow("as JSON, such as");
   expect(() => column(source, { path: ["lines", "[1]"] })).toThrow("is [string, number], not [number]");
+});
+
+test.for([9, 10])("keys that are lists are found by the beginning of a text (level %i)", (level) => {
+  const keys: [string, number][] = [
+    ["7 seas", 1],
+    ["ab", 1],
+    ["acme", 1],
+    ["acme", 2],
+    ["acorn", 1],
+    ["ad", 1],
+  ];
+  const service = defineService({
+    name: "lists",
+    collections: {
+      lines: collection<number>()
+        .withKey(["string", "number"])
+        .withIndexes({ same: (_, key) => key }),
+    },
+    commands: {
+      fill({ lines }) {
+        for (const [at, key] of keys.entries()) lines.set(key, at);
+      },
+    },
+  });
+  const created = service.create();
+  created.state.setFeatureLevel?.(level);
+  created.apply(service.command("fill"));
+  const found = (prefix: string, more?: Partial<DataQuestion>): string =>
+    column(sourceOf(created), { path: ["lines"], prefix, ...more }, "value").join("");
+  for (const prefix of ["ac", '"ac"', '["ac']) expect(found(prefix)).toBe("234");
+  for (const prefix of ["acme", '["acme"', '["acme", ', '["acme"]']) expect(found(prefix)).toBe("23");
+  expect(["7", "[", '["acme", 2', '["ac"]', "b"].map((prefix) => found(prefix))).toEqual([
+    "0",
+    "012345",
+    "3",
+    "",
+    "",
+  ]);
+  expect(found("ac", { reverse: true })).toBe("432");
+  expect(found("ac", { index: "same" })).toBe("234");
+});
+
+test("a call that runs late has its own time, and says whose clock that is", () => {
+  const calls = new RecentCalls();
+  const operation = encodeOperation(OperationKind.Command, encodeJson(["pay"]));
+  const add = (own: { time: number | null; timestamp?: number }, at: number | null): void => {
+    const occasion = { caller: CALLER, origin: CALLER, isScheduled: false, seq: 1, entry: 0, ...own };
+    calls.add(
+      { operation, occasion, outcome: { ok: true, result: encodeJson(1) }, error: undefined },
+      "",
+      at,
+    );
+  };
+  const timestamp = 10_000 * TICKS_PER_MILLI;
+  for (const at of [5_000, 10_100, 50_000, null]) add({ time: null, timestamp }, at);
+  add({ time: 20_000, timestamp }, 50_000);
+  const report = readData(plain({}, { calls }), { view: "calls" });
+  const rows = report.view === "calls" ? report.rows.toReversed() : [];
+  expect(rows.map((row) => [row.at, lateText(row)?.replace(/\s/g, " ")])).toEqual([
+    [5_000, undefined],
+    [10_100, undefined],
+    [10_000, "by the caller's clock; ran here 40 s later"],
+    [10_000, "by the caller's clock; replayed here"],
+    [20_000, "the agreed time; ran here 30 s later"],
+  ]);
 });

@@ -1,7 +1,8 @@
 // How `destiny data` and the live page write what calls have used. The page imports this file.
 import type { CallUsage } from "@destiny/core/service/values/work";
+import { formatDuration } from "../live/wording.ts";
 import type { LiveQueryReport } from "../observability/live-query-report.ts";
-import type { FunctionRow } from "./data-report.ts";
+import type { CallRow, FunctionRow } from "./data-report.ts";
 
 /** The columns of the list of functions, between the name and the share of the limit. */
 export const FUNCTION_COLUMNS: readonly (readonly [heading: string, cell: (row: FunctionRow) => string])[] = [
@@ -16,10 +17,22 @@ export const FUNCTION_COLUMNS: readonly (readonly [heading: string, cell: (row: 
 
 /** The columns of the list of live queries, between the name and {@link personalText}. */
 export const LIVE_COLUMNS: readonly (readonly [heading: string, cell: (row: LiveQueryReport) => string])[] = [
-  ["Watchers", ({ watchers }) => countText(watchers)],
+  ["Watchers here", ({ watchers }) => countText(watchers)],
   ["Results", ({ results }) => countText(results)],
   ["Runs", ({ runs }) => countText(runs)],
 ];
+
+/** The sentence below the list of live queries. */
+export function watchersText(replica: number): string {
+  return `These counts are of replica ${replica} alone. Each client watches at only some replicas, so the cluster may have more watchers.`;
+}
+
+/** Whose time a call has that has run late. */
+export function lateText({ at, late }: CallRow): string | undefined {
+  if (late === undefined || at === null) return undefined;
+  const clock = late.clock === "agreed" ? "the agreed time" : "by the caller's clock";
+  return `${clock}; ${late.ranAt === null ? "replayed here" : `ran here ${formatDuration(Math.round((late.ranAt - at) / 1_000))} later`}`;
+}
 
 /** The members of its context that make a query personal. */
 export function personalText({ personalBy }: LiveQueryReport): string {

@@ -296,3 +296,16 @@ test("in a later epoch replicas have their member numbers, and only members of t
     "2 of 3 replicas are ready. Replica 7 is not ready: it lacks version 2.",
   );
 });
+
+test("while an epoch begins, a missing quorum is no failure unless too few replicas run", () => {
+  const statuses = [0, 1, 2].map((id) => withSilentPeers(id, 3));
+  expect(view({ statuses }).says).toMatch(/^No quorum/);
+  const changing = view({ statuses, beginningEpoch: 2, processes: processes({ 2: "killed" }) });
+  expect(changing.remarks).toEqual([
+    { level: "notice", text: expect.stringContaining("changes to epoch 2") },
+  ]);
+  expect(changing.replicas.map(({ condition }) => condition)).toEqual(["recovering", "recovering", "away"]);
+  const killed = processes({ 1: "killed", 2: "killed" });
+  expect(view({ statuses, beginningEpoch: 2, processes: killed }).says).toMatch(/^No quorum/);
+  expect(view({ beginningEpoch: 2 }).says).toMatch(/^All 3 replicas work/);
+});

@@ -68,6 +68,8 @@ export interface ClusterReports {
   readonly processes: readonly ProcessReport[] | null;
   /** Milliseconds since 1970. */
   readonly at: number;
+  /** The epoch that the replicas are entering, if the observer has just seen a sign of it. */
+  readonly beginningEpoch?: number | undefined;
 }
 
 /**
@@ -104,7 +106,30 @@ export function clusterView(all: ClusterReports): ClusterView {
   const replicas = Array.from({ length: cluster.n }, (_, id) => replicaView(id, known, { instances, order }));
   const remarks = remarksOn({ cluster, statuses, replicas, instances, order });
   const stopped = disagreementRemarksOf(members).map(noticeRemark);
-  return { replicas, order, instances, remarks: [...remarks, ...stopped] };
+  const view = { replicas, order, instances, remarks: [...remarks, ...stopped] };
+  return all.beginningEpoch === undefined ? view : whileEpochBegins(view, all.beginningEpoch, cluster);
+}
+
+/**
+ * The replicas enter an epoch one by one, and link anew. If enough of them run, the quorum that is missing meanwhile is
+ * no failure.
+ */
+function whileEpochBegins(
+  view: ClusterView,
+  epoch: number,
+  { quorum }: ClusterReports["cluster"],
+): ClusterView {
+  const { replicas } = view;
+  const runs = ({ process }: ReplicaView): boolean => (process?.state ?? "running") === "running";
+  if (replicas.filter((replica) => votes(replica)).length >= quorum) return view;
+  if (replicas.filter(runs).length < quorum || replicas.some(({ status }) => status?.disagreement))
+    return view;
+  const entering: State = { condition: "recovering", state: `entering epoch ${epoch}` };
+  return {
+    ...view,
+    replicas: replicas.map((replica) => (runs(replica) ? { ...replica, ...entering } : replica)),
+    remarks: [noticeRemark(`The cluster changes to epoch ${epoch}. Commands wait until it has begun.`)],
+  };
 }
 
 /**

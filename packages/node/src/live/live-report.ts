@@ -88,8 +88,8 @@ export interface LocalReport {
   readonly traffic: TrafficReport;
   /** Under `--wan`, the region of each replica, by its position. */
   readonly regions?: readonly string[] | undefined;
-  /** Under `destiny dev`, the user who makes the calls of the page's form. */
-  readonly user?: string | undefined;
+  /** Who makes the calls of the page's form, in words. */
+  readonly caller: string;
 }
 
 /** The properties of a cluster that are constant within an epoch. */

@@ -1,4 +1,3 @@
-import type { IncomingMessage } from "node:http";
 import { join } from "node:path";
 import type { Client } from "@destiny/client/calls/client";
 import type { ConnectOptions } from "@destiny/client/calls/connect-options";
@@ -35,7 +34,6 @@ import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { clientsAndRelaysRoom } from "../configuration/open-files.ts";
 import type { ReplicaConfiguration } from "../configuration/replica-configuration.ts";
 import { FILES } from "../configuration/replica-files.ts";
-import { drawOperatorSecret, isOperatorSecret, OPERATOR_HEADER } from "../data/operator-secret.ts";
 import { mayReadAll } from "../genesis/access-rules.ts";
 import { describeEpochs } from "../genesis/describe-cluster.ts";
 import { isHistoryClosed } from "../genesis/history-readers.ts";
@@ -78,8 +76,6 @@ interface Submitter {
  * That client reaches its own replica within the process.
  */
 export class OwnGateway {
-  /** Stands for a token, also at a gateway that only relays. It is kept beside the gateway's key, so its holder gains no right. */
-  readonly operatorSecret: string = drawOperatorSecret();
   readonly #parts: GatewayParts;
   readonly #token: BearerToken | undefined;
   readonly #unfollowToken: (() => void) | undefined;
@@ -161,8 +157,6 @@ export class OwnGateway {
     const { replica, metrics, log } = this.#parts;
     const { configuration } = replica;
     const context = (): ReplicaContext => present(this.#submitter, "a gateway has a client").context;
-    const isOperator = ({ headers }: IncomingMessage): boolean =>
-      isOperatorSecret(headers[OPERATOR_HEADER], this.operatorSecret);
     if (configuration.gatewayAccess === "anybody")
       partLog(log.logger, "gateway").warn(
         `whoever reaches this gateway reads and writes with its key: set "relayOnly" in replica.json to true, or set "tokenFile"`,
@@ -173,15 +167,14 @@ export class OwnGateway {
       listen: present(configuration.listen.http ?? undefined, "the gateway's address"),
       setting: "listen.http",
       answer: (request) =>
-        configuration.gatewayAccess === "nobody" && !isOperator(request)
+        configuration.gatewayAccess === "nobody"
           ? relayOnlyRoute(request, context())
           : route(request, context()),
       takesEntityTags: (request) => takesEntityTags(request, context()),
       trustedProxies: configuration.trustedProxies,
       origins: configuration.origins,
       token: this.#token,
-      needsNoToken: (request) =>
-        isOperator(request) || (configuration.relaysWithoutToken && isForPages(request)),
+      needsNoToken: (request) => configuration.relaysWithoutToken && isForPages(request),
       answered: (method, status, seconds) => metrics.httpAnswered(method, status, seconds),
       unexpected: (err) => partLog(log.logger, "gateway").error({ err }, "unexpected"),
     });

@@ -157,7 +157,7 @@ async function serveWith(
       await gateway.follow();
     });
     parts.onStop(unwatch);
-    parts.onStop(await serveData(replica, executing, log, gateway.operatorSecret));
+    parts.onStop(await serveData(replica, executing, log));
     const { failed, ended } = replica;
     const serving = { addresses: own.addressesOf(replica), stop: () => parts.stop(), failed, ended };
     return untilDisagreement(serving, {
@@ -178,7 +178,6 @@ function serveData(
   replica: RunningReplica,
   { services, serviceLog }: Executing,
   log: Log,
-  secret: string,
 ): Promise<() => Promise<void>> {
   const source = (): DataSource | null => {
     const { current } = services;
@@ -189,7 +188,7 @@ function serveData(
     return { ...executedParts, ...own, service, state, functions: serviceLog?.functions };
   };
   const read = (question: DataQuestion, signal: AbortSignal) => answerQuestion(source, question, signal);
-  return openDataPort(replica.configuration.directory, hostLog(log), read, secret);
+  return openDataPort(replica.configuration.directory, hostLog(log), read);
 }
 
 function createBatchTrace({ id, genesis }: ReplicaConfiguration): BatchTrace {

@@ -85,7 +85,7 @@ function List({ question, report, ask }: ListProps): JSX.Element | null {
       </p>
     );
   if (report.view === "calls") return <Calls rows={report.rows} />;
-  if (report.view === "functions") return <Functions rows={report.rows} />;
+  if (report.view === "functions") return <Functions rows={report.rows} replica={report.replica} />;
   if (report.view === "scheduled") return <Scheduled rows={report.rows} />;
   if (report.view === "failures") return <Failures rows={report.rows} />;
   if (report.view === "events") return <EarlierEvents rows={report.rows} />;

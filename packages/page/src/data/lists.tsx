@@ -10,9 +10,11 @@ import type {
 import {
   FUNCTION_COLUMNS,
   LIVE_COLUMNS,
+  lateText,
   personalText,
   shareText,
   usageText,
+  watchersText,
 } from "@destiny/node/data/usage-text";
 import type { JSX } from "preact";
 import { Table, Value, visible } from "./cells.tsx";
@@ -25,13 +27,17 @@ const FOLDERS = /(?<=^ +at (?:.*\()?)(?:file:\/\/)?\/.*\//gm;
 export function Calls({ rows }: Rows<CallRow>): JSX.Element {
   const shown = rows.map((row) => ({
     key: row.number,
-    cells: [...cellsOf(row, row.kind), <Outcome key="outcome" row={row} />],
+    cells: [...cellsOf(row, row.kind, lateText(row)), <Outcome key="outcome" row={row} />],
   }));
   return <Table headings={["Function", "Time", "Caller", "Argument", "Outcome"]} rows={shown} />;
 }
 
+interface FunctionsProps extends Rows<FunctionRow> {
+  readonly replica: number;
+}
+
 /** What each function has cost, the one with the most time first. */
-export function Functions({ rows }: Rows<FunctionRow>): JSX.Element {
+export function Functions({ rows, replica }: FunctionsProps): JSX.Element {
   const shown = rows.map((row) => ({
     key: row.name,
     cells: [
@@ -45,13 +51,13 @@ export function Functions({ rows }: Rows<FunctionRow>): JSX.Element {
   const headings = ["Function", ...FUNCTION_COLUMNS.map(([heading]) => heading), "Most work"];
   return (
     <div class="functions">
-      <LiveQueries rows={rows} />
+      <LiveQueries rows={rows} replica={replica} />
       <Table headings={headings} rows={shown} />
     </div>
   );
 }
 
-function LiveQueries({ rows }: Rows<FunctionRow>): JSX.Element | null {
+function LiveQueries({ rows, replica }: FunctionsProps): JSX.Element | null {
   const shown = rows
     .flatMap(({ live }) => live ?? [])
     .map((live) => ({
@@ -63,7 +69,13 @@ function LiveQueries({ rows }: Rows<FunctionRow>): JSX.Element | null {
       ],
     }));
   const headings = ["Live query", ...LIVE_COLUMNS.map(([heading]) => heading), "Personal by"];
-  return shown.length === 0 ? null : <Table headings={headings} rows={shown} />;
+  if (shown.length === 0) return null;
+  return (
+    <>
+      <Table headings={headings} rows={shown} />
+      <p class="remark hint">{watchersText(replica)}</p>
+    </>
+  );
 }
 
 /** The commands that wait for their time. */
@@ -103,13 +115,16 @@ export function EarlierEvents({ rows }: Rows<EventRow>): JSX.Element {
   return <Table headings={["Type", "Number", "Readers", "Data"]} rows={shown} />;
 }
 
-function cellsOf(call: Invoked, detail: string): JSX.Element[] {
+function cellsOf(call: Invoked, detail: string, timeRemark?: string): JSX.Element[] {
   const { name, at, caller, callerName, user, argument } = call;
   return [
     <span key="name" class="pair">
       <b>{visible(name)}</b> <small>{detail}</small>
     </span>,
-    at === null ? <small key="time">replayed</small> : <Time key="time" date={new Date(at)} />,
+    <span key="time" class="pair">
+      {at === null ? <small>replayed</small> : <Time date={new Date(at)} />}{" "}
+      {timeRemark && <small>{timeRemark}</small>}
+    </span>,
     <span key="caller" class="pair" title={visible(user ?? caller)}>
       {callerName && <bdi>{callerName}</bdi>}{" "}
       <small>

@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { readClientKey } from "@destiny/node/configuration/key-files";
 import { Command } from "commander";
 import { deliverForAll } from "../../dev/dev-deliveries.ts";
 import { DevFolder, type UserFiles } from "../../dev/dev-folder.ts";
@@ -71,10 +72,12 @@ async function dev({ names, dir, port, deliver, ...given }: DevOptions): Promise
       const offer = folder.describe(vite.url);
       vite.offer(offer);
       const [user] = await folder.writeUsers(offer);
-      clusterPage.user = user && {
-        ...user,
-        description: `${FIRST_USER} of ${user.organisation}, with all roles`,
-      };
+      if (user !== undefined)
+        clusterPage.caller = {
+          seed: readClientKey(user.key),
+          certificate: user.certificate,
+          description: `${FIRST_USER} of ${user.organisation}, with all roles`,
+        };
       printLine(
         `\n${summaryOf(folder, vite.url, clusterPage.url, user)}\n\nSaved edits apply while this runs. Ctrl-C stops it, and keeps the data.`,
       );

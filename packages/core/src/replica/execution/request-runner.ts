@@ -362,7 +362,7 @@ export class RequestRunner {
   }
 
   #occasionOf(request: Request, { seq, entry }: Delivery, time: TimeAnswer): Occasion {
-    const { identity: key, digest: origin } = request;
+    const { identity: key, digest: origin, timestamp } = request;
     const certified = this.#options.users.keys.get(key);
     const caller = certified?.caller ?? key;
     const user = certified?.user;
@@ -372,7 +372,19 @@ export class RequestRunner {
       !rulesOf(this.#options.parameters).uniformReads &&
       !hasSession(request.client) &&
       request.operations[0]?.[0] !== OperationKind.Receipt;
-    return { caller, user, key, origin, isScheduled: false, seq, entry, time, serviceTime, isForOldLibrary };
+    return {
+      caller,
+      user,
+      key,
+      origin,
+      timestamp,
+      isScheduled: false,
+      seq,
+      entry,
+      time,
+      serviceTime,
+      isForOldLibrary,
+    };
   }
 }
 

@@ -42,6 +42,8 @@ export interface Occasion {
    * order.
    */
   readonly origin: Digest | null;
+  /** The request's timestamp, which mostly follows the caller's clock. It is only shown to operators. */
+  readonly timestamp?: number | undefined;
   readonly isScheduled: boolean;
   /** Whether the command is a job's, which must not use the room that the quota keeps for scheduled commands. */
   readonly isOfJob?: boolean | undefined;
