@@ -157,7 +157,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: The agreed time is ahead of a replica's clock
-          description: Check that clock. If it is right, the agreed time stands still. See docs/troubleshooting.md.
+          description: Check that clock. If it is right, the agreed time stands still. See docs/monitoring.md.
       - alert: DestinyIdempotencyKeysFilling
         expr: max by (job) (destiny_idempotency_fill_ratio) > 0.8
         for: 5m

@@ -8,11 +8,11 @@ import { openBrowser } from "../support/browsers/browser.ts";
 import { Program, run } from "../support/shell.ts";
 import { until } from "../support/until.ts";
 
-// Follows docs/own-protocol.md with the package that this checkout packs. The commands and the edit are read from the page.
+// Follows docs/experiments/own-protocol.md with the package that this checkout packs. The commands and the edit are read from the page.
 
 const ROOT = fileURLToPath(new URL("../..", import.meta.url));
 const HANG_MILLIS = 1_200_000;
-const SECTIONS = readFileSync(join(ROOT, "docs/own-protocol.md"), "utf8").split("\n## ").slice(1);
+const SECTIONS = readFileSync(join(ROOT, "docs/experiments/own-protocol.md"), "utf8").split("\n## ").slice(1);
 
 const folder = mkdtempSync(join(tmpdir(), "destiny-own-protocol-"));
 const followed: string[] = [];

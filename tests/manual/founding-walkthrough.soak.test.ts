@@ -1,4 +1,4 @@
-// Founds clusters by the commands of docs/signers.md and docs/founding.md, and uses them as an administrator whose key is not a listed client.
+// Founds clusters by the commands of docs/reference/signers.md and docs/founding.md, and uses them as an administrator whose key is not a listed client.
 import { spawnSync } from "node:child_process";
 import { copyFileSync, readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -20,7 +20,7 @@ test("three organisations found the ledger for listed clients, and their adminis
   const { admin } = hosts;
   const at = (name: string): string => join(admin.folder, name);
   const done = (...args: string[]): Promise<string> => admin.destiny(...args).end();
-  const page = new ManualPage("signers.md", hosts);
+  const page = new ManualPage("reference/signers.md", hosts);
   await page.run("Draw the keys");
   const id = readFileSync(at("client-0.id"), "utf8").trim();
   writeFileSync(at("ledger.ts"), LEDGER);

@@ -1,5 +1,5 @@
 // Three replicas, three signers and three administrators, each with a user and a network namespace of their own. The cluster is founded
-// by the commands of docs/signers.md. The tests run in order on one cluster, under load, and need root.
+// by the commands of docs/reference/signers.md. The tests run in order on one cluster, under load, and need root.
 import { randomInt } from "node:crypto";
 import { copyFileSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -94,7 +94,7 @@ describe.runIf(process.getuid?.() === 0)("a cluster of three organisations", { t
   });
 
   test("is founded by the manual's commands, and no machine has a secret of another", async () => {
-    const page = new ManualPage("signers.md", hosts);
+    const page = new ManualPage("reference/signers.md", hosts);
     for (const title of ["Draw the keys", "Assemble the genesis", "Check, accept and start"])
       await page.run(title, forTheStore);
     const machines = ALL.flatMap((i) => [hosts.db(i), hosts.signer(i), hosts.named(`admin${i}`)]);
@@ -194,7 +194,7 @@ describe.runIf(process.getuid?.() === 0)("a cluster of three organisations", { t
 
   test("replaces the useless signer by the manual's commands, and the replica votes again", async () => {
     await hosts.signer(0).destroy();
-    await new ManualPage("signers.md", hosts).run("Replacing a lost signer");
+    await new ManualPage("reference/signers.md", hosts).run("Replacing a lost signer");
     await until("the signer is admitted", async () => (await statusOf(0)).admittedWith === 1);
     await untilAllServe();
     await hosts.db(2).crash();

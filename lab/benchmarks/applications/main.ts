@@ -35,7 +35,7 @@ import { type Comparison, callsTable, SYSTEMS, statesTable, type Turn } from "./
 
 const ABOUT = `
 Needs Linux, and without --against PostgreSQL 14 or later (Debian: apt-get install postgresql).
-docs/performance.md describes the loads and the systems. The callers are:
+docs/experiments/benchmarks.md describes the loads and the systems. The callers are:
   alone    one user, with one call at a time
   light    separate users, who together make --rate calls a second at random times (not for PostgreSQL)
   users    separate users, each with a key, a connection and one call under way

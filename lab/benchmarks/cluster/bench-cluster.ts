@@ -217,7 +217,7 @@ export class BenchCluster {
     return { url: `http://${address}`, etcdUrl: `http://${etcd}`, pid };
   }
 
-  /** Founds the cluster from cards as docs/signers.md describes, and starts the signers. */
+  /** Founds the cluster from cards as docs/reference/signers.md describes, and starts the signers. */
   async #foundWithSigners(protocol: string, admission: readonly string[]): Promise<void> {
     const [first] = await planAddresses({ hosts: this.#ids.flatMap(() => [HOST, HOST]), http: "off" });
     const admin = (await this.#run("key new admin.key")).trim();

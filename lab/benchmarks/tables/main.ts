@@ -1,4 +1,4 @@
-// Writes the tables of docs/performance.md and the README anew from the records in lab/benchmarks/results.
+// Writes the tables of the pages anew from the records in lab/benchmarks/results.
 import { writeFileSync } from "node:fs";
 import { renewedPages } from "./speed-page.ts";
 

@@ -1,4 +1,4 @@
-// The parts of docs/performance.md and two READMEs that follow from the records in lab/benchmarks/results.
+// The parts of the pages that follow from the records in lab/benchmarks/results.
 
 import { existsSync, readFileSync } from "node:fs";
 import { type Comparison, callsTable, seriesOf, statesTable } from "../applications/record.ts";
@@ -26,7 +26,6 @@ export function renewedPages(): [URL, string][] {
     gateway: partOf("gateway", (record: PeersRecord) => peersPart({ ...record, firstTurns: {} })),
     workloads: partOf("workloads", workloadsPart),
     reads: partOf("reads", workloadsPart),
-    machine: partOf("applications", machinePart),
     applications: partOf("applications", (record: Comparison[]) =>
       applicationsPart(record.filter(({ application }) => application !== "orders")),
     ),
@@ -42,7 +41,8 @@ export function renewedPages(): [URL, string][] {
   };
   const speed = partOf("peers", readmePart);
   return [
-    renewed("docs/performance.md", parts),
+    renewed("docs/performance.md", { machine: partOf("applications", machinePart) }),
+    renewed("docs/experiments/benchmarks.md", parts),
     renewed("lab/benchmarks/results/README.md", counts),
     renewed("README.md", { speed }),
   ];

@@ -108,7 +108,7 @@ export interface Parameters {
   readonly eventBytesKept?: number | undefined;
   /**
    * The size beyond which no command may grow the service's state; unlimited if absent. Its last part is a
-   * [reserve](../storage.md#the-quota-and-its-reserve), which no client or organisation can take alone.
+   * [reserve](../performance.md#the-quota-and-its-reserve), which no client or organisation can take alone.
    */
   readonly quotaBytes?: number | undefined;
   /**

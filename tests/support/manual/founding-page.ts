@@ -22,7 +22,7 @@ export interface Step {
 
 /** The commands of docs/founding.md, in their order. */
 const STEPS: readonly Step[] = stepsOf("founding.md");
-const ALL_STEPS = [...STEPS, ...stepsOf("recovery.md"), ...stepsOf("organisations.md")];
+const ALL_STEPS = [...STEPS, ...stepsOf("recovery.md"), ...stepsOf("upgrades.md")];
 
 function stepsOf(page: string): Step[] {
   const sections = readFileSync(new URL(`../../../docs/${page}`, import.meta.url), "utf8").split(/\n##+ /);

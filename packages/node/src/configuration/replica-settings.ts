@@ -28,7 +28,7 @@ export interface ReplicaLimits {
    * first. 0 keeps none.
    */
   readonly auditBytesMax: number;
-  /** Memory for the [cache of the state](../storage.md#the-cache). The default follows the memory of the machine. */
+  /** Memory for the [cache of the state](../performance.md#the-cache). The default follows the memory of the machine. */
   readonly cacheBytesMax?: number | undefined;
   /**
    * The [threads](../performance.md#threads) of the replica, with its event loop. The default follows the cores

@@ -29,7 +29,7 @@ export function timeWarningsOf(statuses: readonly StatusReport[]): string[] {
     ...warning(
       ({ aheadMillis }) => aheadMillis,
       (names, duration) =>
-        `The agreed time is ${duration} ahead of the clock of ${names}. If the clocks are right, the agreed time stands still until they reach it: see docs/troubleshooting.md.`,
+        `The agreed time is ${duration} ahead of the clock of ${names}. If the clocks are right, the agreed time stands still until they reach it: see docs/monitoring.md.`,
     ),
   ];
 }

@@ -105,7 +105,7 @@ function logTimeStatus(log: HostLog, { agreed, aheadMillis = 0, jumpMillis = 0 }
     log("warn", "the clock has jumped ahead", { seconds: Math.round(jumpMillis / 1_000), advice });
   }
   if (aheadMillis > 0) {
-    const advice = "check this clock; if it is right, see docs/troubleshooting.md";
+    const advice = "check this clock; if it is right, see docs/monitoring.md";
     log("warn", "the agreed time is ahead of the clock", { agreed: formatDate(agreed), advice });
   }
   if (jumpMillis === 0 && aheadMillis === 0)
