@@ -2,6 +2,7 @@ import type { Client } from "@destiny/client/calls/client";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
+import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import type { KeyValue } from "@destiny/core/key-value/key-value";
 import { newClusterParameters } from "@destiny/core/parameters";
 import type { Replica } from "@destiny/core/replica/replica";
@@ -30,6 +31,7 @@ class ClusterWithClocks extends LinkedCluster {
 
 interface SitesOptions {
   readonly roundTrip?: Micros;
+  readonly featureLevel?: number;
   policyOf?(cluster: LinkedCluster): LinkedCluster["clientPolicy"];
 }
 
@@ -44,7 +46,7 @@ export class Sites {
     protocol: Protocol,
     n: number,
     createService?: LinkedCluster["createService"],
-    { roundTrip = ROUND_TRIP, policyOf }: SitesOptions = {},
+    { roundTrip = ROUND_TRIP, featureLevel = NEWEST_FEATURE_LEVEL, policyOf }: SitesOptions = {},
   ) {
     this.#roundTrip = roundTrip;
     const sites = Array.from({ length: n }, (_, self) => self);
@@ -55,7 +57,7 @@ export class Sites {
       seed: 1,
       delays: DELAYS,
       mesh: { rates: [] },
-      parameters: newClusterParameters(n, { replies: "proven" }),
+      parameters: { ...newClusterParameters(n, { replies: "proven" }), featureLevel },
       latency: () => ({ micros: (from, to) => this.#roundTripOf(sites[from], sites[to]) / 2 }),
     });
     if (createService !== undefined) this.cluster.createService = createService;

@@ -65,6 +65,8 @@ const FIRST_LEVEL = {
   jobs: 10,
   /** Scheduled commands have a debt of their own. At level 9, a chain of them can take every turn of its account. */
   scheduledDebts: 10,
+  /** A live query gets the agreed time without a slot. Replicas of level 9 leave it to ordered reads. */
+  liveTime: 10,
 } as const;
 
 /**

@@ -102,7 +102,7 @@ export class Replica {
     });
     const notices = new ClientNotices(context, state, { orderer, handler, responder, proofs, batches });
     const status = new StatusExchange(context, { orderer, silence, checkpointer });
-    const reads = new ReadRouter(context, state, { orderer, checkpointer, status });
+    const reads = new ReadRouter(context, state, { orderer, checkpointer, status, ticks: batches.timed });
     const epochs = new Epochs(context, state, { checkpointer, handler, proofs });
     const readmission = new Readmission(context, state);
     const balancer =

@@ -24,6 +24,8 @@ export const VOUCH_TIMER: TimerId = 11;
 export const LIVE_TIMER: TimerId = 12;
 /** Expires when further watchers should get the results of their live queries. */
 export const PUSH_TIMER: TimerId = 14;
+/** Expires while watched queries read the agreed time, so that the replica can propose ticks. */
+export const LIVE_TIME_TIMER: TimerId = 15;
 
 /** The names under which recordings of simulations show these timers, by timer id. */
 export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
@@ -39,4 +41,5 @@ export const ROOT_TIMER_NAMES: Readonly<Record<TimerId, string>> = {
   [READINGS_TIMER]: "readings for a batch",
   [LIVE_TIMER]: "live queries",
   [PUSH_TIMER]: "pushes",
+  [LIVE_TIME_TIMER]: "time of live queries",
 };

@@ -86,6 +86,8 @@ export class OperationRunner {
   callerReads = 0;
   /** Whether that query has read replicated data outside the service's state. */
   hasReadReplica = false;
+  /** Whether that query has asked for the agreed time. */
+  hasAskedTime = false;
   readonly traits: ServiceTraits;
   /** Undefined without a table of attachments. */
   readonly attachments: AttachmentRunner | undefined;
@@ -216,19 +218,35 @@ export class OperationRunner {
    * The result is valid only until the service runs again.
    */
   runBorrowed(operation: Uint8Array, key: Digest, isLocal = false): Outcome | null {
+    return this.#runOutside(operation, key, isLocal, { time: null });
+  }
+
+  /** Like {@link runBorrowed}, for a live query. It gets this time, and an id and a seed that follow from the time. */
+  runLive(operation: Uint8Array, key: Digest, time: number | null): Outcome | null {
+    return this.#runOutside(operation, key, false, { time, liveQuery: operation });
+  }
+
+  #runOutside(
+    operation: Uint8Array,
+    key: Digest,
+    isLocal: boolean,
+    { time, liveQuery }: Pick<Occasion, "time" | "liveQuery">,
+  ): Outcome | null {
     this.work.units = 0;
     this.callerReads = 0;
     this.hasReadReplica = false;
+    this.hasAskedTime = false;
     if (operation[0] !== OperationKind.Query) return MALFORMED;
     if (!isLocal && this.#options.service.readsWithSlot?.includes?.(operation.subarray(1))) return null;
     const reader = this.callerOf(key);
     if (reader === null) return null;
     const { caller, user } = reader;
-    const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time: null };
+    const occasion = { caller, user, origin: null, isScheduled: false, seq: 0, entry: 0, time, liveQuery };
     this.#invocation.begin(occasion, 0);
     const outcome = this.#call(operation, occasion);
     this.callerReads = this.#invocation.reads.callerReads;
     this.hasReadReplica = this.#invocation.reads.hasReadReplica;
+    this.hasAskedTime = this.#invocation.hasAskedTime;
     return this.#invocation.needsTime ? null : outcome;
   }
 

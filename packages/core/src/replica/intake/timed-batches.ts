@@ -8,6 +8,7 @@ import {
   type ClockAnswer,
   ClockAsk,
   endsWithOneReading,
+  isBatchReading,
   subjectOf,
 } from "../../wire/peers/batch-reading.ts";
 import type { PartContext } from "../base/part-context.ts";
@@ -49,6 +50,8 @@ export class TimedBatches {
   readonly #parts: TimedBatchesParts;
   /** The batch for which the timer runs: the oldest that lacks readings. */
   #timed: WaitingBatch | undefined;
+  /** The tick that lacks readings. No batch waits behind it. */
+  #tick: WaitingBatch | undefined;
   #pausedPeriods = 0;
   #askingPeriods = 0;
 
@@ -83,6 +86,22 @@ export class TimedBatches {
     }
     this.#updateTimer();
     return true;
+  }
+
+  /** Where only a primary proposes, the replicas that have the watchers cannot. */
+  get proposesTicks(): boolean {
+    return this.#options.orderer.routing.partitioned;
+  }
+
+  /** Has a batch of nothing but readings proposed, if f + 1 clocks agree (docs/design.md#the-tick). */
+  proposeTick(): void {
+    const { self, hash, port, orderer } = this.#options;
+    if (orderer.routing.away.includes(self) || this.waiting[0]?.requests.every(isBatchReading)) return;
+    const subject = subjectOf([], hash);
+    const tick = { requests: [], subject, answers: new Map() };
+    this.#tick = tick;
+    port.broadcast(new ClockAsk({ subject }));
+    this.witness.sign(subject, (reading) => this.#add(tick, self, reading));
   }
 
   /** Where two readings suffice, the O-primary's is the second, and travels with the reference. */
@@ -144,7 +163,9 @@ export class TimedBatches {
   #batchFor(from: ReplicaId, { reading }: ClockAnswer): WaitingBatch | undefined {
     if (reading.client !== this.#state.time.batchRule.hostKeys[from]) return undefined;
     const { subject } = batchReadingOf(reading);
-    return this.waiting.find((batch) => batch.subject === subject && !batch.answers.has(from));
+    return [...this.waiting, this.#tick].find(
+      (batch) => batch?.subject === subject && !batch.answers.has(from),
+    );
   }
 
   #add(batch: WaitingBatch, from: ReplicaId, reading: Request | null): void {
@@ -163,6 +184,7 @@ export class TimedBatches {
     const requests = [...batch.requests, ...readings];
     if (batchBytesOf(requests) <= LIMITS.batchBytesMax) batch.requests = requests;
     batch.subject = null;
+    if (batch === this.#tick && readings.length > 0) this.waiting.unshift(batch);
     this.#updateTimer();
   }
 

@@ -1,4 +1,5 @@
 import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
+import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { reliesOnRealm } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/clients/client-reads.ts";
@@ -8,13 +9,15 @@ import { VOUCHING_MEMBERS_MAX } from "../../wire/clients/unanimous-reads.ts";
 import type { Message } from "../../wire/peers/messages.ts";
 import { type OrderPosition, START } from "../base/order-position.ts";
 import { type ClientRead, ReadTopic } from "../base/read-source.ts";
-import { LIVE_TIMER, PUSH_TIMER, READ_TIMER, VOUCH_TIMER } from "../base/root-timers.ts";
+import { LIVE_TIME_TIMER, LIVE_TIMER, PUSH_TIMER, READ_TIMER, VOUCH_TIMER } from "../base/root-timers.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
+import { CallerPart } from "../execution/invocation/caller-reads.ts";
 import type { Schedule } from "../execution/time/schedule.ts";
 import type { FailureTable } from "../state/failures/failure-table.ts";
 import { CertifiedReads, type CertifiedReadsOptions } from "./certified/certified-reads.ts";
 import { StateQueries } from "./gateway/state-queries.ts";
 import { LiveFeeds } from "./live/live-feeds.ts";
+import { LiveTime, type Ticks } from "./live/live-time.ts";
 import { SharedResults } from "./live/shared-results.ts";
 import type { WatcherCount } from "./live/watcher-counts.ts";
 import { type Progress, type ServedContext, ServedState } from "./served/served-state.ts";
@@ -37,6 +40,10 @@ interface ReadContext extends Omit<ServedContext, "clientPolicy">, CertifiedRead
   readonly keyAgreement?: KeyAgreement | undefined;
 }
 
+interface Collaborators extends Progress {
+  readonly ticks?: Ticks | undefined;
+}
+
 /**
  * All reads that need no slot (docs/design.md#reads). Passes each read of a client, message of a peer, timer and
  * step of the execution to the kinds of read that it concerns.
@@ -51,12 +58,17 @@ export class ReadRouter {
   /** The queries of this machine's gateway. */
   readonly queries: StateQueries;
   readonly #state: ExecutionState;
+  /** Undefined if live queries that read the time need slots. */
+  readonly #liveTime: LiveTime | undefined;
 
-  constructor(context: ReadContext, state: ExecutionState, progress: Progress) {
+  constructor(context: ReadContext, state: ExecutionState, parts: Collaborators) {
     const { service, parameters = {}, hash } = context;
     this.#state = state;
-    this.served = new ServedState(context, state, progress);
-    this.results = new SharedResults({ service, parameters, hash, runner: this.served.runner });
+    this.served = new ServedState(context, state, parts);
+    this.#liveTime = this.#createLiveTime(context, parts.ticks);
+    const { runner } = this.served;
+    const timed = this.#liveTime && { time: this.#liveTime, runner };
+    this.results = new SharedResults({ service, parameters, hash, runner, timed });
     this.certified = new CertifiedReads(context, state);
     this.unanimous = this.#createUnanimous(context);
     this.live = this.#createLive(context);
@@ -108,6 +120,7 @@ export class ReadRouter {
     if (timer === READ_TIMER) this.certified.tick();
     else if (timer === VOUCH_TIMER) this.unanimous?.tick();
     else if (timer === LIVE_TIMER) this.live.tick();
+    else if (timer === LIVE_TIME_TIMER) this.#liveTime?.step();
     else if (timer === PUSH_TIMER) this.live.endPause();
     else return false;
     return true;
@@ -131,6 +144,7 @@ export class ReadRouter {
     this.certified.onExecuted();
     this.served.onExecuted(delivery);
     this.results.onExecuted();
+    this.#liveTime?.onExecuted(delivery);
     this.unanimous?.onExecuted(delivery);
   }
 
@@ -178,6 +192,20 @@ export class ReadRouter {
       },
       vouches ? new BundleRunner(runner, events, hash, () => served.isOverdue) : undefined,
     );
+  }
+
+  /** The store's time follows rounds, so ticks would not move it. */
+  #createLiveTime(context: ReadContext, ticks: Ticks | undefined): LiveTime | undefined {
+    const { clock, parameters } = context;
+    const { time } = this.#state;
+    const hasTicks = rulesOf(parameters).liveTime && time.isAvailable && !time.hasElapsedTime;
+    if (!hasTicks || clock === undefined || ticks?.proposesTicks !== true) return undefined;
+    return new LiveTime(context, time, {
+      clock,
+      ticks,
+      isWatched: () => Iterator.from(this.live.audiences).some(({ parts }) => parts & CallerPart.Time),
+      onChanged: () => this.results.onTimeChanged(),
+    });
   }
 
   #createLive(context: ReadContext): LiveFeeds {

@@ -5,7 +5,7 @@ import {
 } from "@destiny/core/service/interface/invocation";
 import { toHex } from "@destiny/core/wire/hex";
 
-/** The id and the seed of a query outside the order, which has none. */
+/** The id and the seed of a query outside the order whose real run has not asked for them. */
 const NO_DIGEST = "\0".repeat(32);
 const ANSWERED = new Set<PropertyKey>([
   "schedule",
@@ -31,6 +31,8 @@ export class RecordedInvocation {
   isInterrupted = false;
   readonly #inner: Invocation;
   readonly #scheduleAnswers: unknown[] = [];
+  /** A live query gets these too. */
+  readonly #digests = { id: NO_DIGEST, seed: NO_DIGEST };
   #time: number;
 
   /** A further run gets `time` if the real run has not read the clock. Asking the replica might postpone the call. */
@@ -68,8 +70,8 @@ export class RecordedInvocation {
       restoreMark,
       featureLevel,
       versionLevel,
-      id: () => (isOrdered === true ? inner.id() : NO_DIGEST),
-      seed: () => (isOrdered === true ? inner.seed() : NO_DIGEST),
+      id: () => (isOrdered === true ? inner.id() : this.#digests.id),
+      seed: () => (isOrdered === true ? inner.seed() : this.#digests.seed),
       now: () => this.#time,
       emit: (event) => void requests.events.push(textOf([event])),
       schedule: (at, command) => Number(answer(at, command) ?? 1),
@@ -99,6 +101,7 @@ export class RecordedInvocation {
       throw error;
     }
     if (name === "now") this.#time = answer as number;
+    else if (name === "id" || name === "seed") this.#digests[name] = answer as string;
     else if (name === "repeat") this.isInterrupted = true;
     else if (name === "emit") this.requests.events.push(textOf(args));
     else if (ANSWERED.has(name)) {

@@ -4,9 +4,9 @@ import type { User } from "../../../wire/clients/user-id.ts";
 
 /**
  * The parts of a caller, as bits. `Roles` includes whether the caller is a user at all. `Slot` marks a run without
- * an outcome, after which each caller needs a slot of its own, as for the time.
+ * an outcome, after which each caller needs a slot of its own. `Time` marks a live run that has asked for the time.
  */
-export const CallerPart = { Id: 1, Name: 2, Roles: 4, Slot: 8 } as const;
+export const CallerPart = { Id: 1, Name: 2, Roles: 4, Slot: 8, Time: 16 } as const;
 
 /** All that a query can learn of its caller. A user's id follows from `caller`, and its organisation is `name`. */
 export interface Caller {
@@ -17,7 +17,7 @@ export interface Caller {
 
 /** A text that is equal for two callers if they agree in these parts. No such text begins with another. */
 export function textOfParts({ caller, name, user }: Caller, parts: number): string {
-  let text = parts.toString(16);
+  let text = parts.toString(32);
   if (parts & CallerPart.Id) text += caller;
   if (parts & CallerPart.Name) text += JSON.stringify(name ?? null);
   if (parts & CallerPart.Roles) text += JSON.stringify(user?.roles ?? null);

@@ -44,6 +44,8 @@ export interface Occasion {
   readonly origin: Digest | null;
   /** The request's timestamp, which mostly follows the caller's clock. It is only shown to operators. */
   readonly timestamp?: number | undefined;
+  /** The operation of a live query that gets the agreed time. It takes the place of `origin` in its id. */
+  readonly liveQuery?: Uint8Array | undefined;
   readonly isScheduled: boolean;
   /** Whether the command is a job's, which must not use the room that the quota keeps for scheduled commands. */
   readonly isOfJob?: boolean | undefined;

@@ -202,9 +202,19 @@ export class RunningInvocation implements Invocation {
   }
 
   id(): Digest {
-    const origin = this.#around.occasion.origin ?? this.#postpone();
+    const origin = this.#around.occasion.origin ?? this.#liveOrigin();
     new Writer(ID_FIELDS).digest(origin).u32(this.#operationIndex);
     return this.#around.settings.hash(ID_INPUT);
+  }
+
+  /** Differs between queries, callers and times, as the digests of their ordered reads would. */
+  #liveOrigin(): Digest {
+    const { liveQuery } = this.#around.occasion;
+    if (liveQuery === undefined) return this.#postpone();
+    const { hash } = this.#around.settings;
+    const query = hash(liveQuery);
+    const time = this.now();
+    return hash(Writer.pooled(128).digest(query).digest(this.caller).u48(time).finish());
   }
 
   seed(): Digest {

@@ -32,6 +32,7 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
   readonly #byIndex = new Map<string, ReadRanges<Reader>>();
   /** The readers that depend on the whole state. */
   readonly #unrecorded = new Set<Reader>();
+  readonly #timed = new Set<Reader>();
   readonly #memory = new Rooms(LIVE_MEMORY);
   #running: Reads<Reader> | undefined;
 
@@ -59,6 +60,7 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
 
   forget(reader: Reader): void {
     this.#unrecorded.delete(reader);
+    this.#timed.delete(reader);
     const reads = this.#reads.get(reader);
     if (reads === undefined) return;
     for (const name of reads.names) this.#byName.remove(name, reader);
@@ -73,6 +75,10 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
 
   readAll(): void {
     if (this.#running !== undefined) this.#running.hasReadAll = true;
+  }
+
+  readTime(): void {
+    if (this.#running !== undefined) this.#timed.add(this.#running.reader);
   }
 
   readRange(index: string, from: string, to: string | undefined): KeyRange | undefined {
@@ -92,6 +98,10 @@ export class Dependencies<Reader extends { readonly caller: Digest }> implements
   /** Called after each executed entry. */
   onExecuted(): void {
     this.#unrecorded.forEach(this.#outdate);
+  }
+
+  onTimeChanged(): void {
+    this.#timed.forEach(this.#outdate);
   }
 
   /** Called when the state has been replaced as a whole. */

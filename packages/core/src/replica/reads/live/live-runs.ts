@@ -204,6 +204,7 @@ export class LiveRuns<Query extends Watcher> {
   }
 
   #tell(watchers: Iterable<Query>, result: SharedResult, intervalTicks: number): number {
+    if (result.awaitsTime) return 0;
     const changed = [...watchers].filter(({ digest }) => digest !== result.digest);
     const messages = changed.length === 0 ? 0 : this.#options.onChanged(changed, result, intervalTicks);
     for (const watcher of changed) watcher.digest = result.digest;

@@ -11,6 +11,7 @@ import { type Caller, CallerPart, textOfParts } from "../../execution/invocation
 import type { OperationRunner } from "../../execution/operation-runner.ts";
 import { Dependencies } from "./dependencies.ts";
 import { LIVE_LIMITS } from "./limits.ts";
+import type { LiveTime } from "./live-time.ts";
 
 /** The work of a run beside the query's own. */
 const RUN_UNITS = 30;
@@ -46,7 +47,11 @@ export interface Piece {
   readonly bytes: Uint8Array;
 }
 
-type AskedOperation = Omit<AskedQuery, "operations"> & { readonly operation: Uint8Array };
+interface AskedOperation extends Omit<AskedQuery, "operations"> {
+  readonly operation: Uint8Array;
+  /** A single read gets a time only in a slot of its own. */
+  readonly isSingle?: true;
+}
 
 /** Watchers that keep a result current. */
 export interface Follower {
@@ -67,6 +72,8 @@ export class SharedResult implements Follower {
   /** The `joinedDigest` of the pieces. */
   digest: Digest = NEEDS_SLOT;
   isOk = false;
+  /** The run has no outcome until a tick has brought a recent time. Watchers are not told of it. */
+  awaitsTime = false;
   /** The encoded outcome of a single operation, while the cache has it. */
   bytes: Uint8Array = NO_BYTES;
   /** One for each operation. */
@@ -118,6 +125,14 @@ export interface SharedResultsOptions {
     "runBorrowed" | "work" | "callerOf" | "callerReads" | "hasReadReplica"
   >;
   readonly hash: Hash;
+  /** Without it, a live query that reads the time needs slots. */
+  readonly timed?: TimedRuns | undefined;
+}
+
+/** Gives live queries the agreed time. */
+interface TimedRuns {
+  readonly time: Pick<LiveTime, "forRuns" | "onAsked">;
+  readonly runner: Pick<OperationRunner, "runLive" | "hasAskedTime">;
 }
 
 /**
@@ -130,7 +145,7 @@ export class SharedResults {
   readonly #dependencies: Dependencies<SharedResult>;
   /** By name, oldest first. */
   readonly #cache = new Map<string, SharedResult>();
-  /** For each recent operation, a bit for each combination of parts that its runs have read. */
+  /** For each recent operation, a bit for each combination of parts that its successful runs have read. */
   readonly #recent = new BoundedMap<Digest, number>(LIVE_LIMITS.recentOperations);
   #cachedBytes = 0;
   #runs = 0;
@@ -164,7 +179,7 @@ export class SharedResults {
       this.#recent.set(subject, 0);
       return runner.runBorrowed(operation, client);
     }
-    const { bytes } = this.#resultOf({ client, operation, subject }, caller);
+    const { bytes } = this.#resultOf({ client, operation, subject, isSingle: true }, caller);
     return bytes.length === 0 ? null : decodeOutcome(bytes);
   }
 
@@ -188,13 +203,13 @@ export class SharedResults {
     this.#options.runner.work.units = 0;
     const combinations = this.#recent.get(query.subject) ?? 0;
     for (let parts = 0; combinations >> parts > 0; parts += 1) {
-      if ((combinations & (1 << parts)) === 0) continue;
+      if ((combinations & (1 << parts)) === 0 || (query.isSingle && parts & CallerPart.Time)) continue;
       const known = this.#cache.get(nameOf(query.subject, caller, parts));
       // A failure may have a cause outside the state, such as a limit that only this run has reached.
       if (known?.isOk === true) return known;
     }
     const result = this.#run(query, caller);
-    this.#recent.set(query.subject, combinations | (1 << result.parts));
+    this.#recent.set(query.subject, combinations | (result.isOk ? 1 << result.parts : 0));
     this.#addToCache(result);
     return result;
   }
@@ -211,6 +226,11 @@ export class SharedResults {
     if (!this.#hasObserver) return;
     this.#dependencies.onExecuted();
     if (this.#dependencies.isEmpty) this.#observe(false);
+  }
+
+  /** Called when live runs get another time than before. */
+  onTimeChanged(): void {
+    this.#dependencies.onTimeChanged();
   }
 
   /** The service's modules are loaded anew, so a query that has wrongly kept data may now have another result. */
@@ -239,6 +259,7 @@ export class SharedResults {
       pieces.push({ digest: source.digest, bytes: source.bytes });
       bytes += source.bytes.length;
       joined.parts |= source.parts;
+      joined.awaitsTime ||= source.awaitsTime;
       joined.functionName ??= source.functionName;
       joined.countedUnits += source.countedUnits;
       joined.units += PIECE_UNITS + (this.#runs === runs ? 0 : source.units);
@@ -255,7 +276,7 @@ export class SharedResults {
     for (const source of result.sources ?? []) this.release(source, result);
   }
 
-  #run({ client, operation, subject }: AskedOperation, caller: Caller): SharedResult {
+  #run(query: AskedOperation, caller: Caller): SharedResult {
     const { runner, hash } = this.#options;
     const result = new SharedResult(caller.caller);
     this.#runs += 1;
@@ -263,13 +284,13 @@ export class SharedResults {
     // A query that is refused before its run must not get the name of the one before.
     runner.work.usage = undefined;
     const { result: outcome, readCount } = this.#dependencies.record(result, () => {
-      const borrowed = runner.runBorrowed(operation, client);
+      const borrowed = this.#outcomeOf(query, result);
       if (runner.hasReadReplica) this.#dependencies.readAll();
       return borrowed;
     });
-    result.parts = runner.callerReads | (outcome === null ? CallerPart.Slot : 0);
+    result.parts |= runner.callerReads | (outcome === null && !result.awaitsTime ? CallerPart.Slot : 0);
     result.functionName = functionNameOf(runner.work);
-    result.name = nameOf(subject, caller, result.parts);
+    result.name = nameOf(query.subject, caller, result.parts);
     if (outcome !== null) {
       result.isOk = outcome.ok;
       result.bytes = encodeOutcome(outcome);
@@ -282,6 +303,20 @@ export class SharedResults {
       RUN_UNITS + Math.min(runner.work.units + ownUnits, measuredUnitsOf(runner.work)),
     );
     return result;
+  }
+
+  /** Notes in `result` whether the run has asked for the time. */
+  #outcomeOf({ client, operation, isSingle }: AskedOperation, result: SharedResult): Outcome | null {
+    const { runner, timed } = this.#options;
+    if (isSingle || timed === undefined) return runner.runBorrowed(operation, client);
+    const given = timed.time.forRuns;
+    const outcome = timed.runner.runLive(operation, client, typeof given === "number" ? given : null);
+    if (!timed.runner.hasAskedTime) return outcome;
+    this.#dependencies.readTime();
+    timed.time.onAsked(given);
+    result.parts = CallerPart.Time;
+    result.awaitsTime = outcome === null && given === "awaited";
+    return outcome;
   }
 
   #observe(hasObserver: boolean): void {
