@@ -30,6 +30,7 @@ import { READMISSION_BUGS } from "./bugs/readmission.ts";
 import { RECORDED_READ_BUGS } from "./bugs/recorded-reads.ts";
 import { REPLICA_BUGS } from "./bugs/replica.ts";
 import { STATE_TRANSFER_BUGS } from "./bugs/state-transfer.ts";
+import { TICK_BUGS } from "./bugs/ticks.ts";
 import { TIME_BUGS } from "./bugs/time.ts";
 import { TRUST_BUGS } from "./bugs/trust.ts";
 import { UNANIMOUS_READ_BUGS } from "./bugs/unanimous-reads.ts";
@@ -67,6 +68,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...ATTACHMENT_BUGS,
   ...MESSAGE_BUGS,
   ...LIVE_QUERY_BUGS,
+  ...TICK_BUGS,
   ...LOST_QUORUM_BUGS,
   ...RECORDED_READ_BUGS,
   ...UNANIMOUS_READ_BUGS,

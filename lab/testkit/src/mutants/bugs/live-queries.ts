@@ -52,7 +52,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "shares a run that has read its caller",
     source: LIVE,
     file: `${REPLICA}/shared-results.ts`,
-    find: "result.parts = runner.callerReads |",
+    find: "runner.callerReads | ",
     oracle: "S22 one state",
   },
   "live-shared-despite-roles": {

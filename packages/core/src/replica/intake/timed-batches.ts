@@ -90,18 +90,19 @@ export class TimedBatches {
 
   /** Where only a primary proposes, the replicas that have the watchers cannot. */
   get proposesTicks(): boolean {
-    return this.#options.orderer.routing.partitioned;
+    return this.#parts.orderer.routing.partitioned;
   }
 
   /** Has a batch of nothing but readings proposed, if f + 1 clocks agree (docs/design.md#the-tick). */
   proposeTick(): void {
-    const { self, hash, port, orderer } = this.#options;
+    const { self, hash, port } = this.#context;
+    const { orderer, witness } = this.#parts;
     if (orderer.routing.away.includes(self) || this.waiting[0]?.requests.every(isBatchReading)) return;
     const subject = subjectOf([], hash);
     const tick = { requests: [], subject, answers: new Map() };
     this.#tick = tick;
     port.broadcast(new ClockAsk({ subject }));
-    this.witness.sign(subject, (reading) => this.#add(tick, self, reading));
+    witness.sign(subject, (reading) => this.#add(tick, self, reading));
   }
 
   /** Where two readings suffice, the O-primary's is the second, and travels with the reference. */
