@@ -24,7 +24,11 @@ test("the ledger runs on four machines, and keeps its events when a dead machine
   const page = new ManualPage("quick-start.md", hosts);
   expect(await page.run("Run it on four machines")).toBe("alice has 70 left\n");
   await hosts.db(2).destroy();
-  expect(await page.run("Replace a dead machine")).toBe("alice has 40 left\n");
+  await new ManualPage("recovery.md", hosts).run("A dead machine", (text) =>
+    text.replaceAll("shop.js", "ledger.ts").replaceAll("db3", "db4").replace("All 3", "All 4"),
+  );
+  const client = admin.run(process.execPath, "--import", "destiny/typescript", "client.ts");
+  expect(await client.end()).toBe("alice has 40 left\n");
 
   // Without db0, the cluster has a quorum only if the new machine votes.
   await hosts.db(0).destroy();

@@ -21,11 +21,11 @@ function blocksOf(page: string): Block[] {
   });
 }
 
-/** The blocks of the README and the manual, in the order of each page. */
+/** The blocks of the README, the manual and the details of services, in the order of each page. */
 export const BLOCKS: readonly Block[] = readdirSync(new URL("docs", ROOT))
   .filter((name) => name.endsWith(".md"))
   .map((name) => `docs/${name}`)
-  .concat("README.md")
+  .concat("README.md", "docs/reference/service-details.md")
   .flatMap(blocksOf);
 
 /** The commands of a block that have the prompt `$`, each with the output below it. */
