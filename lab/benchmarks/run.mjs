@@ -18,6 +18,7 @@ const BENCHMARKS = {
   engine: ["the simulator's queue of events"],
   execution: ["one replica's state machine without a cluster, alone or compared with another build"],
   fairness: ["one client's calls beside the most costly requests of another"],
+  "first-results": ["many clients open the same live queries, and outlast a restart", MANY_CLIENTS],
   growth: ["the cost of a put in a store with ten times the keys", MANY_CLIENTS],
   jobs: ["interest on many positions by a job, compared with scheduled steps in another build"],
   links: ["protocols and etcd on limited links"],

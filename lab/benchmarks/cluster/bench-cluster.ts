@@ -123,8 +123,11 @@ export class BenchCluster {
 
   /** The lines of all replicas' metrics. */
   async metrics(): Promise<string[]> {
-    const texts = this.#ids.map(async (id) => (await fetch(`${this.#gatewayOf(id)}/metrics`)).text());
-    return (await Promise.all(texts)).flatMap((text) => text.split("\n"));
+    return (await Promise.all(this.#ids.map((id) => this.metricsOf(id)))).flat();
+  }
+
+  async metricsOf(id: number): Promise<string[]> {
+    return (await (await fetch(`${this.#gatewayOf(id)}/metrics`)).text()).split("\n");
   }
 
   /** Runs a command of `destiny` to its end, and returns the milliseconds of processor time that it has used. */
