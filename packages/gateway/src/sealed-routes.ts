@@ -1,4 +1,4 @@
-// The routes by which a program without the library seals and opens at its own gateway (docs/sealing-keys.md).
+// The routes by which a program without the library seals and opens at its own gateway (docs/privacy.md).
 import type { IncomingMessage } from "node:http";
 import { HEADERS_MAX } from "@destiny/client/sealed/key-opener";
 import { SealedError } from "@destiny/client/sealed/sealed-error";
