@@ -1,3 +1,4 @@
+import type { Probe } from "@destiny/simulator/cluster/probe";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
@@ -41,6 +42,7 @@ export interface SimulationOptions<S extends Service> {
   /** Whether replicas execute on, however many checkpoints are not stable. */
   readonly unboundedCheckpoints?: boolean;
   readonly tap?: HostTap;
+  readonly probe?: Probe;
   /** Creates the service of one replica, in its initial state. */
   readonly service: (self: ReplicaId) => S;
   /** How long clients wait for an answer before they retry. With null, the default, they never retry. */

@@ -1,6 +1,6 @@
 import { endCombining } from "../../effects/combining.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
-import { present } from "../../kernel/invariant.ts";
+import { invariant, present } from "../../kernel/invariant.ts";
 import { Certificate, MessageKind, type Vote } from "../../wire/peers/messages.ts";
 import type { AgreementContext } from "../agreement.ts";
 import type { Combined } from "../shared/trusted/phase.ts";
@@ -29,6 +29,7 @@ export class Collecting {
    * Only the combined certificate is verified, which is far cheaper than verifying each share.
    */
   onCommitSig(from: ReplicaId, slot: Slot, vote: Vote): void {
+    invariant(vote.seq === slot.seq, "a share counts in its own slot");
     slot.collecting = true;
     if (this.#context.faults.pairDecides) this.#lastShareSlots.set(from, slot.seq);
     slot.addShare(from, vote.digest, vote.share);

@@ -1,3 +1,4 @@
+import { invariant } from "../../kernel/invariant.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import {
@@ -28,10 +29,8 @@ import { PbftChanges } from "./view-changes.ts";
 import { VoteSender } from "./vote-sender.ts";
 
 /**
- * PBFT's voting phase (pbft.md 4 and 12.5). `onAccepted` broadcasts a backup's Prepare. With a quorum of
- * Prepares, `#checkPrepared` persists the prepared certificate and broadcasts a Commit. With a quorum of
- * Commits, `#checkCommitted` decides. A replica that missed the votes decides on `f + 1` PbftDecided
- * messages.
+ * PBFT's voting phase (pbft.md 4 and 12.5): the steps Prepare and Commit in Figure 5 of the DQBFT paper, which are the same
+ * in a D-instance and in the O-instance. A replica that missed the votes decides on `f + 1` PbftDecided messages.
  */
 export class NormalCase implements Phase<Slot, PbftViewChange> {
   readonly changes: PbftChanges;
@@ -109,7 +108,10 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     return preprepared.size < DIGESTS_PER_SLOT_MAX || preprepared.has(digest);
   }
 
-  /** Records the proposal as pre-prepared (PBFT's set `Q`); a backup then sends its Prepare (pbft.md 3). */
+  /**
+   * Figure 5, D-Prepare and O-Prepare: records the proposal as pre-prepared (PBFT's set `Q`); a backup then sends its
+   * Prepare (pbft.md 3).
+   */
   onAccepted(slot: Slot, proposal: Proposal): void {
     slot.preprepared.set(proposal.digest, proposal.view);
     if (!this.#instance.leads(slot.seq)) this.#sendPrepare(slot, proposal);
@@ -166,19 +168,21 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   // In the signature variant, a vote counts for its signer, whichever replica relayed it.
   #onVote(from: ReplicaId, vote: Vote): void {
     const { slots, low, view, active } = this.#instance;
-    if (vote.seq <= low) return;
+    if (vote.seq <= low) return; // A stable checkpoint covers the slot.
     // A vote above the window is not misbehaviour: the sender may have a newer stable checkpoint.
     if (!slots.contains(vote.seq)) return this.#enclosing.pursue(vote.seq);
     const sender = this.#authentication === "mac" ? from : (openShare(vote.share)?.signer ?? from);
     if (vote.view > view || (vote.view === view && !active)) this.#enclosing.ahead(from, vote.view);
     // Commits of any view count, so a replica that left its view alone still learns the decisions.
     if (vote.kind === MessageKind.PbftCommit) return this.#onCommit(sender, slots.obtain(vote.seq), vote);
-    if (vote.view < view) return;
+    if (vote.view < view) return; // Only a Prepare of the current view can lead to a Commit.
     const slot = slots.obtain(vote.seq);
     this.#onPrepare(sender, slot, vote);
   }
 
   #onPrepare(sender: ReplicaId, slot: Slot, vote: Vote): void {
+    invariant(vote.seq === slot.seq, "a vote counts in its own slot");
+    invariant(vote.view >= this.#instance.view, "a Prepare of a view that was left does not count");
     const { context } = this.#instance;
     const { port } = context;
     // The pre-prepare counts as the primary's Prepare (pbft.md 12.4). With several leaders, the slot's leader
@@ -205,6 +209,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #onCommit(sender: ReplicaId, slot: Slot, vote: Vote): void {
+    invariant(vote.seq === slot.seq, "a vote counts in its own slot");
     const counted = slot.commits.add(sender, vote);
     if (counted === "conflict") return this.#instance.context.port.report(sender, Misbehaviour.Equivocation);
     if (counted === "known") return;
@@ -226,6 +231,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #sendPrepare(slot: Slot, proposal: Proposal): void {
+    invariant(slot.accepted, "a proposal is accepted, and so logged, before its Prepare");
+    invariant(!this.#instance.leads(slot.seq), "a proposal stands for its leader's Prepare");
     this.#voteSender.cast(MessageKind.PbftPrepare, proposal, (vote) => {
       slot.ownPrepare = vote;
       slot.prepares.add(this.#instance.self, vote);
@@ -233,6 +240,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
     });
   }
 
+  /** Figure 5, D-Commit and O-Commit: with a quorum of Prepares, persists the certificate and sends the Commit. */
   #checkPrepared(slot: Slot): void {
     const { context, view, votes } = this.#instance;
     const { proposal } = slot;
@@ -258,6 +266,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #sendCommit(slot: Slot, subject: SlotDigest): void {
+    invariant(slot.prepared?.view === this.#instance.view, "a Commit needs a slot prepared in this view");
     this.#voteSender.cast(MessageKind.PbftCommit, subject, (vote) => {
       slot.ownCommit = vote;
       slot.commits.add(this.#instance.self, vote);
@@ -267,8 +276,8 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   /**
-   * Decides a slot that has a quorum of Commits. This replica need not have prepared the slot itself, because
-   * `f + 1` correct replicas have (pbft.md 4).
+   * Figure 5, the end of D-Commit and O-Commit: decides a slot that has a quorum of Commits. This replica need not
+   * have prepared the slot itself, because `f + 1` correct replicas have (pbft.md 4).
    */
   #checkCommitted(slot: Slot): void {
     if (slot.decision !== null) return;
@@ -277,6 +286,7 @@ export class NormalCase implements Phase<Slot, PbftViewChange> {
   }
 
   #decide(slot: Slot, decided: Decided): void {
+    invariant(slot.decision === null, "votes decide a slot once");
     this.#enclosing.decide(slot, decided, claimOf(slot.seq, decided.digest));
   }
 

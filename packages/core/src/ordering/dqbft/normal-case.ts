@@ -2,7 +2,8 @@
 //
 // Each replica disseminates its clients' commands in its own agreement instance, a D-instance. One more instance, the
 // O-instance, orders references to the slots of all D-instances. The votes inside an instance (D-Prepare, O-Prepare and
-// the Commit messages) belong to its agreement protocol. README.md says where those steps of Figures 5 and 6 are.
+// the Commit messages) belong to its agreement protocol. README.md says where those steps of Figures 5 and 6 are. This
+// file has the two PrePrepare steps, and execution.
 import type { InstanceId, ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
 import type { Evidence } from "../../wire/peers/messages.ts";
 import type { Batches } from "../orderer.ts";
@@ -92,27 +93,28 @@ export class NormalCase {
     this.#supervisor.onSettled(touched);
   }
 
+  /** Records what an instance has reported. No message is sent here. */
   #onNotice(notice: Notice): void {
     const { state, sequencer } = this.#parts;
     switch (notice.type) {
-      // Figure 5, D-Prepare: a D-instance votes for a D-PrePrepare, whose header the optimistic mode can order at once.
+      // A D-instance has a valid D-PrePrepare, whose header the optimistic mode can order at once.
       case "disseminating":
         if (state.instances.isCurrent(notice.instance, notice.proposal))
           state.headers.put(notice.instance, notice.proposal);
         break;
 
-      // Figure 5, D-Commit: the batch is disseminated.
+      // A D-instance has decided: the batch is disseminated.
       case "disseminated":
         sequencer.onDisseminated(notice.instance, notice.seq, notice.value);
         break;
 
-      // Figure 5, O-Prepare: the O-instance has accepted references, whose evidence voting-rules.ts has found.
+      // The O-instance has an O-PrePrepare. voting-rules.ts checks its evidence before the instance votes.
       // Deviation: the evidence travels with the proposal, so a backup never waits for a D-instance.
       case "ordering":
         state.log.accept(notice.seq, notice.list);
         break;
 
-      // Figure 5, O-Commit: the references have their place in the global order.
+      // The O-instance has decided: the references have their place in the global order.
       case "ordered":
         state.log.decide(notice.seq, notice.list);
         sequencer.onOrdered(notice.seq, notice.list);

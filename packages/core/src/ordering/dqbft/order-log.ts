@@ -1,3 +1,4 @@
+import { invariant } from "../../kernel/invariant.ts";
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
 import type { OrderLimits, OrderList } from "./order-value.ts";
 import type { OrdererPart } from "./orderer-part.ts";
@@ -138,6 +139,7 @@ export class OrderLog {
       const slot = this.#slots.get(this.#decidedSeq + 1);
       if (slot?.decided !== true) return;
       this.#decidedSeq += 1;
+      invariant(this.#decidedSeq <= this.#acceptedSeq, "the accepted prefix contains the decided one");
       this.#applyList(this.#decidedReferences, slot.list);
       this.#slots.delete(this.#decidedSeq);
     }

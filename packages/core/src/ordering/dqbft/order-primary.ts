@@ -1,3 +1,4 @@
+import { invariant } from "../../kernel/invariant.ts";
 import { BatchPacer } from "../../effects/batch-pacer.ts";
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
@@ -90,6 +91,7 @@ export class OrderPrimary {
     const seq = order.propose(value, evidence);
     const list = orderListOf(value);
     log.accept(seq, list);
+    invariant(log.accepted >= seq, "the next references must follow those just proposed");
     return list;
   }
 }

@@ -67,6 +67,7 @@ export class Sequencer {
   }
 
   onDisseminated(instance: ReplicaId, seq: SequenceNumber, value: Value): void {
+    invariant(instance < this.#options.limits.n, "only a D-instance disseminates");
     if (seq >= this.#rule.next(instance)) this.#decidedBatchesOf(instance).set(seq, value);
     if (this.#blockingReference?.instance === instance && this.#blockingReference.seq === seq)
       this.#blockingReference = null;

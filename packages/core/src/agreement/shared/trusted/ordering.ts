@@ -157,6 +157,8 @@ export class Ordering<Slot extends TrustedSlot> {
 
   /** Handles the first Prepare that arrives for this slot in the base view. */
   #onProposal(from: ReplicaId, slot: Slot, proposal: Proposal): void {
+    invariant(proposal.view === this.view, "only a Prepare of the base view is voted on");
+    invariant(proposal.value !== null, "a header alone is not stored");
     if (proposal.extension !== this.position.base.standing.extension) {
       return this.context.port.report(this.position.basePrimary, Misbehaviour.BadValue);
     }
@@ -181,6 +183,7 @@ export class Ordering<Slot extends TrustedSlot> {
    * already be decided.
    */
   #onLater(from: ReplicaId, slot: Slot, proposal: Proposal): void {
+    invariant(proposal.view > this.view, "the Prepare is of a later view");
     this.#events.ahead(proposal.view, from);
     // This replica certified the Prepare and has lost its log. It keeps the Prepare for its ViewChange.
     if (this.position.primary(proposal.view) === this.context.self) this.refused();
@@ -223,6 +226,7 @@ export class Ordering<Slot extends TrustedSlot> {
    * the primary, it trusts its subsystem and concludes that its log has lost the earlier Prepare.
    */
   #onContradiction(known: Proposal, other: Proposal): void {
+    invariant(known.digest !== other.digest, "only different values contradict");
     if (this.#isPrimary) return this.refused();
     this.context.port.report(this.position.basePrimary, Misbehaviour.Equivocation);
     this.context.superior.contradicted(known, other);

@@ -1,6 +1,6 @@
 import type { JobResult } from "../../../effects/effects.ts";
 import type { ReplicaId, SequenceNumber, Ticket, TimerId, View } from "../../../kernel/ids.ts";
-import { present } from "../../../kernel/invariant.ts";
+import { invariant, present } from "../../../kernel/invariant.ts";
 import type { FetchNewView } from "../../../wire/peers/catch-up.ts";
 import type { Certificate, Proposal } from "../../../wire/peers/messages.ts";
 import type { Value } from "../../../wire/value.ts";
@@ -90,6 +90,7 @@ export class ViewChanger {
   }
 
   #beginViewChange(to: View): void {
+    invariant(to > this.#position.view, "views only increase");
     this.#position.view = to;
     this.#position.active = false;
     this.#views.viewChangeStore.target(to);
@@ -218,6 +219,7 @@ export class ViewChanger {
    * lost records precede the new base (hybster.md 10.2).
    */
   #enter(base: Base, own: readonly Proposal[]): void {
+    invariant(!this.#ordering.voting.busy, "the base moves only while no slot is being signed");
     const { view } = base.standing;
     const position = this.#position;
     const entering = view >= position.view;

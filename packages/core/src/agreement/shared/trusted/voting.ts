@@ -129,6 +129,8 @@ export class Voting<Slot extends TrustedSlot> {
   }
 
   #certify(slot: Slot, proposal: Proposal): void {
+    invariant(this.#position.active, "no slot is signed during a view change");
+    invariant(!this.#position.cannotSign, "no slot is signed by a subsystem without a vote");
     slot.signing = true;
     this.#pendingJobs += 1;
     this.#lastCertified = Math.max(this.#lastCertified, slot.seq);

@@ -55,6 +55,7 @@ export class Proposals<Slot extends UntrustedSlot> {
     this.#rules = rules;
   }
 
+  /** Figure 5 of the DQBFT paper, D-PrePrepare and O-PrePrepare: the primary takes the next slot. */
   propose(value: Value, evidence: readonly Evidence[]): SequenceNumber {
     const { slots, view, standing, nextSlot: seq } = this.#instance;
     this.#instance.proposed = seq;
@@ -185,6 +186,10 @@ export class Proposals<Slot extends UntrustedSlot> {
    * lost data and stops voting.
    */
   #onContradiction(known: Proposal, other: Proposal): void {
+    invariant(
+      known.view === other.view && known.digest !== other.digest,
+      "only two values of one view contradict",
+    );
     const { active, context } = this.#instance;
     const leader = this.#instance.leaderOf(known.seq);
     if (leader === this.#instance.self) return this.#instance.suspendSigning();
@@ -203,6 +208,7 @@ export class Proposals<Slot extends UntrustedSlot> {
   }
 
   #storeProposal(slot: Slot, proposal: Proposal): void {
+    invariant(proposal.view === this.#instance.view, "a slot's proposal is stored in its own view");
     slot.proposal = proposal;
     slot.accepted = false;
     slot.refused = false;
@@ -237,6 +243,9 @@ export class Proposals<Slot extends UntrustedSlot> {
 
   /** Accepts a proposal and votes for it. The proposal is durable before any vote is sent (pbft.md 3). */
   #acceptAndVote(slot: Slot, proposal: Proposal): void {
+    invariant(this.#instance.votes, "no vote during a view change, or after a loss of data");
+    invariant(slot.proposal === proposal && !slot.accepted, "the slot's proposal is accepted once");
+    invariant(proposal.value !== null, "a replica votes only for a value that it has");
     if (!this.#rules.mayAccept(slot, proposal)) return;
     this.#logProposal(slot, proposal);
     slot.bodies.set(proposal.digest, proposal);

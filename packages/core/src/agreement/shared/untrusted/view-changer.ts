@@ -240,6 +240,7 @@ export class ViewChanger<C extends Change> {
   }
 
   #leave(view: View): void {
+    invariant(view > this.#instance.view, "views only increase");
     const { context } = this.#instance;
     this.#ownChange = this.#rules.make(view);
     this.#instance.view = view;
@@ -332,6 +333,10 @@ export class ViewChanger<C extends Change> {
    * or the primary could send another one after a restart.
    */
   #open(newView: PbftNewView, changes: readonly ChangeWithDigest<C>[]): void {
+    invariant(
+      newView.view === this.#instance.view && this.#instance.isPrimary,
+      "only its primary opens the target view",
+    );
     const { port, leadership, hash } = this.#instance.context;
     this.#enter(newView, changes);
     port.broadcast(newView);
