@@ -1,4 +1,3 @@
-import type { Probe } from "@destiny/simulator/cluster/probe";
 import type { Protocol } from "@destiny/core/catalogue";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
@@ -12,6 +11,7 @@ import type { Identities } from "@destiny/core/replica/state/members/membership"
 import type { Service } from "@destiny/core/service/interface/service";
 import type { Epoch } from "@destiny/core/wire/members/handover";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
+import type { Probe } from "@destiny/simulator/cluster/probe";
 import { ReplicaCluster } from "@destiny/simulator/cluster/replica-cluster";
 import type { HostTap } from "@destiny/simulator/cluster/replica-host";
 import type { World } from "@destiny/simulator/cluster/world";

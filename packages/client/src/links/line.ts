@@ -1,3 +1,4 @@
+import { TokenBucket } from "@destiny/core/kernel/token-bucket";
 import { millisAtLeastRate } from "@destiny/core/wire/clients/least-rate";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 
@@ -123,21 +124,21 @@ export class Line implements Timing {
   }
 }
 
-/** A token bucket that keeps a {@link Bound}. */
+/** The time that is left within a {@link Bound}. */
 class Reserve {
-  readonly #bound: Bound;
-  #millis: number;
+  readonly #share: number;
+  readonly #millis: TokenBucket;
 
   constructor(bound: Bound) {
-    this.#bound = bound;
-    this.#millis = bound.millis;
+    this.#share = bound.share;
+    this.#millis = new TokenBucket(bound.millis);
   }
 
   /** Returns how much it grants of the time that is wanted at the beginning of a period. */
   take(wanted: number, period: number): number {
-    const { millis, share } = this.#bound;
-    const granted = Math.min(wanted, this.#millis + share * wanted);
-    this.#millis = Math.min(millis, this.#millis + share * period - granted);
+    const granted = Math.min(wanted, this.#millis.tokens + this.#share * wanted);
+    this.#millis.spend(granted);
+    this.#millis.refill(this.#share * period);
     return granted;
   }
 }

@@ -1,6 +1,6 @@
 import { performance } from "node:perf_hooks";
+import { FairQueue } from "@destiny/core/kernel/fair-queue";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { Turns } from "@destiny/core/kernel/turns";
 
 /** The pause after each handshake while the event loop is always busy. It shrinks with the loop's load. */
 const PAUSE_MILLIS = 5;
@@ -67,7 +67,7 @@ export class DialQueue {
 
 /** The dials for one replica. */
 class Line {
-  readonly #turns = new Turns<Waiting>();
+  readonly #queue = new FairQueue<Waiting>();
   readonly #failed = new Set<Waiting>();
   readonly #running = new Set<Waiting>();
   readonly #wake: () => void;
@@ -86,7 +86,7 @@ class Line {
 
   remove(dial: Waiting): void {
     this.#failed.delete(dial);
-    this.#turns.delete([dial.group, dial.rank, dial]);
+    this.#queue.delete([dial.group, dial.rank, dial]);
     if (this.#running.delete(dial)) this.#wake();
   }
 
@@ -95,16 +95,16 @@ class Line {
   }
 
   take(): Waiting | undefined {
-    if (this.#turns.size === 0 || this.#running.size >= RUNNING_MAX) return undefined;
-    const next = this.#turns.candidates.reduce((a, b) => (b.dueAt < a.dueAt ? b : a));
-    this.#turns.take(next.group, next.rank);
+    if (this.#queue.size === 0 || this.#running.size >= RUNNING_MAX) return undefined;
+    const next = this.#queue.candidates.reduce((a, b) => (b.dueAt < a.dueAt ? b : a));
+    this.#queue.take(next.group, next.rank);
     this.#running.add(next);
     return next;
   }
 
   #enqueue(dial: Waiting): void {
     this.#failed.delete(dial);
-    this.#turns.add([dial.group, dial.rank, dial], dial);
+    this.#queue.add([dial.group, dial.rank, dial], dial);
     this.#wake();
   }
 

@@ -28,7 +28,7 @@ import { until } from "@destiny/testkit/node/mesh-test-bed";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { createReplicaCertificate } from "../identity/certificates.ts";
 import { ClientServer } from "../transport/clients/client-server.ts";
-import { HELLOS_PER_TURN } from "../transport/clients/hello-turns.ts";
+import { HELLOS_PER_TURN } from "../transport/clients/hello-queue.ts";
 import { Registrar } from "./registrar.ts";
 
 const { fingerprint, ...pems } = await createReplicaCertificate({ replica: 0, cluster: "test", hosts: [] });

@@ -40,7 +40,8 @@ export class TraceText {
     const cause = step.cause === null ? undefined : events[step.cause];
     const input = this.#inputOf(cause);
     const effects = this.#effectsOf(step);
-    const startsJob = cause?.type === "timer" && this.#effects.get(step.id)?.some(({ type }) => type === "job");
+    const startsJob =
+      cause?.type === "timer" && this.#effects.get(step.id)?.some(({ type }) => type === "job");
     if (effects.length === 0 && !startsJob && cause?.type !== "message") return [];
     const millis = (step.start - header.from) / 1_000;
     return [`${millis} ms ${this.#party(step.party)} ${input}`, ...effects.map((line) => `    ${line}`)];

@@ -1,3 +1,4 @@
+import { TokenBucket } from "@destiny/core/kernel/token-bucket";
 import { MILLIS, RETRY_MILLIS } from "../../ranking/durations.ts";
 
 /**
@@ -9,7 +10,7 @@ export class ReadAccount {
   /** Whether reads try to do without a slot. */
   isOpen = true;
   /** Reads may lose this much time against ordered reads before the client orders them all. */
-  #credit = MILLIS.prompt;
+  #credit = new TokenBucket(MILLIS.prompt);
   #orderedMillis: number | undefined;
   /** An ordered read is measured once bundles have taken this much longer in all. */
   #untilMeasurement = MILLIS.recovery;
@@ -33,11 +34,12 @@ export class ReadAccount {
     const saved = share * (this.#orderedMillis ?? millis) - millis;
     this.#untilMeasurement -= millis;
     if (this.isOpen) {
-      this.#credit = Math.min(this.#credit + saved, MILLIS.prompt);
-      if (this.#credit < 0) this.#close(now);
+      if (saved >= 0) this.#credit.refill(saved);
+      else this.#credit.spend(-saved);
+      if (this.#credit.tokens < 0) this.#close(now);
     } else if (share > 0 && saved >= 0 && now >= this.#openedAt) {
       this.isOpen = true;
-      this.#credit = MILLIS.prompt;
+      this.#credit = new TokenBucket(MILLIS.prompt);
       this.#openedAt = now;
     }
   }

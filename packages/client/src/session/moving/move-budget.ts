@@ -1,4 +1,5 @@
 import type { Micros } from "@destiny/core/kernel/ids";
+import { TokenBucket } from "@destiny/core/kernel/token-bucket";
 
 /** So many prompt replies pay for one move. */
 const REPLIES_EACH = 4;
@@ -7,26 +8,24 @@ const SLOWDOWN_MAX = 4;
 
 /** The moves that a client may make. It begins with f, which take it past all faulty coordinators. */
 export class MoveBudget {
-  readonly #tokensMax: number;
+  readonly #moves: TokenBucket;
   readonly #pause: Micros;
-  #tokens: number;
   #slowdown = 1;
   #spentAt: Micros = 0;
 
   /** An empty budget gets one token after `pause`. */
   constructor(f: number, pause: Micros) {
-    this.#tokensMax = Math.max(1, f);
-    this.#tokens = this.#tokensMax;
+    this.#moves = new TokenBucket(Math.max(1, f));
     this.#pause = pause;
   }
 
   /** The time from which the client has a token. */
   get at(): Micros {
-    return this.#tokens >= 1 ? 0 : this.#spentAt + this.#slowdown * this.#pause;
+    return this.#moves.tokens >= 1 ? 0 : this.#spentAt + this.#slowdown * this.#pause;
   }
 
   spend(now: Micros): void {
-    if (this.#tokens >= 1) this.#tokens -= 1;
+    if (this.#moves.tokens >= 1) this.#moves.spend(1);
     else this.#slowdown = Math.min(2 * this.#slowdown, SLOWDOWN_MAX);
     this.#spentAt = now;
   }
@@ -37,11 +36,11 @@ export class MoveBudget {
   }
 
   refund(): void {
-    this.#tokens = Math.min(this.#tokens + 1, this.#tokensMax);
+    this.#moves.refill(1);
   }
 
   onPromptReply(): void {
-    this.#tokens = Math.min(this.#tokens + 1 / REPLIES_EACH, this.#tokensMax);
+    this.#moves.refill(1 / REPLIES_EACH);
     this.#slowdown = 1;
   }
 }

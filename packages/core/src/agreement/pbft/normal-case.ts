@@ -1,5 +1,5 @@
-import { invariant } from "../../kernel/invariant.ts";
 import type { ReplicaId, SequenceNumber } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
 import { Misbehaviour } from "../../kernel/misbehaviour.ts";
 import {
   type Evidence,

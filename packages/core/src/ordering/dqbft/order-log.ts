@@ -1,5 +1,5 @@
-import { invariant } from "../../kernel/invariant.ts";
 import type { InstanceId, SequenceNumber } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
 import type { OrderLimits, OrderList } from "./order-value.ts";
 import type { OrdererPart } from "./orderer-part.ts";
 import { ReferenceRule } from "./reference-rule.ts";

@@ -1,7 +1,7 @@
-import { invariant } from "../../kernel/invariant.ts";
 import { BatchPacer } from "../../effects/batch-pacer.ts";
 import type { Port } from "../../effects/port.ts";
 import type { ReplicaId, SequenceNumber, TimerId } from "../../kernel/ids.ts";
+import { invariant } from "../../kernel/invariant.ts";
 import type { OrdererContext } from "../orderer.ts";
 import type { Assignments } from "./assignments.ts";
 import type { Headers } from "./headers.ts";

@@ -7,14 +7,14 @@ import { accountOf } from "../../wire/clients/user-id.ts";
  * Orders requests so that accounts get equal numbers of bytes in turn, and so do the users of an organisation
  * and the sessions of a caller. A session keeps its order.
  */
-export function inTurns(requests: readonly Request[], callerOf?: CallerOf): Request[] {
-  const bySession = inTurnsOf(requests, ({ client }) => client);
-  if (callerOf === undefined) return inTurnsOf(bySession, ({ identity }) => identity);
-  const byCaller = inTurnsOf(bySession, ({ identity }) => callerOf(identity));
-  return inTurnsOf(byCaller, ({ identity }) => accountOf(callerOf(identity)));
+export function interleave(requests: readonly Request[], callerOf?: CallerOf): Request[] {
+  const bySession = interleaveBy(requests, ({ client }) => client);
+  if (callerOf === undefined) return interleaveBy(bySession, ({ identity }) => identity);
+  const byCaller = interleaveBy(bySession, ({ identity }) => callerOf(identity));
+  return interleaveBy(byCaller, ({ identity }) => accountOf(callerOf(identity)));
 }
 
-function inTurnsOf(requests: readonly Request[], ownerOf: (request: Request) => Digest): Request[] {
+function interleaveBy(requests: readonly Request[], ownerOf: (request: Request) => Digest): Request[] {
   const bytesBefore = new Map<Digest, number>();
   const ranked = requests.map((request) => {
     const owner = ownerOf(request);

@@ -4,7 +4,7 @@ import type { Digest } from "../../kernel/ids.ts";
 import { type Callers, isUser } from "../../wire/clients/accounts.ts";
 import { BUNDLE_BYTES_MAX, REQUEST_BYTES_MAX, type Request } from "../../wire/clients/request.ts";
 import { LIMITS } from "../../wire/limits.ts";
-import { inTurns, RequestSizes } from "./fair-batches.ts";
+import { interleave, RequestSizes } from "./fair-batches.ts";
 
 /**
  * An account's further requests stay in the queue while 4 MiB of its requests are proposed, so that others
@@ -109,7 +109,8 @@ export class RequestQueue {
     const later: Request[] = [];
     let bytes = 0;
     let fullBytes = batchBytes;
-    const queue = this.#queuedBytes > batchBytes ? inTurns(this.#queue, this.#limits.callerOf) : this.#queue;
+    const queue =
+      this.#queuedBytes > batchBytes ? interleave(this.#queue, this.#limits.callerOf) : this.#queue;
     for (const request of queue) {
       // The batch ends before a request that would overflow it. Its encoding has a count, and a length for each request.
       fullBytes = Math.min(fullBytes, LIMITS.batchBytesMax - request.bytes.length - 4 * (batch.length + 2));

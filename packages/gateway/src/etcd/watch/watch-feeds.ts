@@ -18,8 +18,8 @@ const COLLECTING_MAX = 2;
  * between its watches.
  */
 export class WatchFeeds {
-  readonly catchingUp: Turns = new Turns(CATCHING_UP_MAX);
-  readonly collecting: Turns = new Turns(COLLECTING_MAX);
+  readonly catchingUp: Semaphore = new Semaphore(CATCHING_UP_MAX);
+  readonly collecting: Semaphore = new Semaphore(COLLECTING_MAX);
   readonly #store: EtcdStore;
   readonly #feeds = new Set<WatchFeed>();
   #widening: Promise<unknown> = Promise.resolve();
@@ -69,7 +69,7 @@ export class WatchFeeds {
 }
 
 /** Lets a limited number of tasks run at a time, in the order of their arrival. */
-class Turns {
+class Semaphore {
   readonly #waiting: (() => void)[] = [];
   #free: number;
 

@@ -14,7 +14,7 @@ import { TimeSlices } from "@destiny/system/time/time-slices";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 import type { HostRecorder } from "../../observability/host-recorder.ts";
 import { SampledTimer, secondsSince } from "../../observability/sampled-timer.ts";
-import { FairQueue } from "./fair-queue.ts";
+import { FrameQueue } from "./frame-queue.ts";
 import type { FrameCache } from "./frames.ts";
 import type { Verifier } from "./verifier.ts";
 
@@ -77,14 +77,14 @@ export interface IngressOptions {
 }
 
 /**
- * Turns peers' frames into authenticated messages. A frame waits in the `FairQueue`, is decoded within
+ * Turns peers' frames into authenticated messages. A frame waits in the `FrameQueue`, is decoded within
  * limits, is filtered by `admits`, has its signatures checked by the `Verifier`, and is then passed to
  * `deliver`. The pages of a state transfer are hashed on another thread first. Fair queuing ensures that a flooding peer delays only its own frames.
  */
 export class Ingress {
   readonly #options: IngressOptions;
   readonly #loads = new Map<ReplicaId, PeerLoad>();
-  readonly #queue = new FairQueue();
+  readonly #queue = new FrameQueue();
   readonly #slice = new TurnTask(Phase.Input, () => this.#processSlice());
   readonly #sliceTime = new TimeSlices();
   /** The peers whose frames wait because too many of their checks are pending, or a frame is being hashed. */

@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest";
 import { createReplicaCertificate } from "../../identity/certificates.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import { ClientHellos } from "./client-hellos.ts";
-import { HELLOS_PER_TURN } from "./hello-turns.ts";
+import { HELLOS_PER_TURN } from "./hello-queue.ts";
 import { DEFAULT_CLIENT_LIMITS } from "./options.ts";
 
 test("users' first hellos take turns by issuer and address, and invented issuers share one turn", async () => {

@@ -16,7 +16,7 @@ import { fingerprintOfPem } from "../../identity/fingerprint.ts";
 import type { ClientConnection } from "./client-connection.ts";
 import type { ClientRegistry } from "./client-registry.ts";
 import { type ClientSender, createRefusal } from "./client-sender.ts";
-import { HelloTurns } from "./hello-turns.ts";
+import { HelloQueue } from "./hello-queue.ts";
 import type { ClientFault, ClientLimits, ClientServerOptions } from "./options.ts";
 
 interface HelloParts {
@@ -34,7 +34,7 @@ export class ClientHellos {
   readonly #fingerprint: string;
   /** The hellos that wait for their turn or a registration, or behind one. A welcome names no client. */
   readonly #held = new WeakMap<ClientConnection, { count: number; last: Promise<void> }>();
-  readonly #turns = new HelloTurns();
+  readonly #queue = new HelloQueue();
 
   constructor(parts: HelloParts) {
     this.#parts = parts;
@@ -55,14 +55,14 @@ export class ClientHellos {
     const needsTurn = registration !== undefined || !isFirst;
     const verify = () => this.#verify(connection, hello);
     const verdict = needsTurn
-      ? this.#turns.run(this.#accountOf(connection, hello), connection, verify)
+      ? this.#queue.run(this.#accountOf(connection, hello), connection, verify)
       : verify();
     if (verdict !== undefined) this.#inOrder(connection, hello, verdict);
   }
 
   /** Forgets a closed connection. */
   forget(connection: ClientConnection): void {
-    this.#turns.forget(connection);
+    this.#queue.forget(connection);
   }
 
   /**

@@ -1,3 +1,4 @@
+import { TokenBuckets } from "@destiny/core/kernel/token-bucket";
 import type { Delivery } from "@destiny/core/ordering/orderer";
 import type { ObservedCall } from "@destiny/core/replica/execution/operation-runner";
 import type { ReplicaOptions } from "@destiny/core/replica/replica";
@@ -45,7 +46,7 @@ export class ServiceLog {
   readonly #timer: NodeJS.Timeout;
   readonly #periodTimer: NodeJS.Timeout;
   /** How much of the limit each kind has used. */
-  readonly #used = new Map<Kind | "refused", number>();
+  readonly #room = new TokenBuckets<Kind | "refused">(REPORT_LIMITS.burst);
   #omitted = 0;
   /** What the running function has printed. */
   #output = "";
@@ -184,9 +185,9 @@ export class ServiceLog {
   }
 
   #takeRoom(kind: Kind | "refused"): boolean {
-    const used = this.#used.get(kind) ?? 0;
-    if (used < REPORT_LIMITS.burst) this.#used.set(kind, used + 1);
-    return used < REPORT_LIMITS.burst;
+    const hasRoom = this.#room.hasTokens(kind);
+    if (hasRoom) this.#room.spend(kind, 1);
+    return hasRoom;
   }
 
   #report(kind: Kind, output: string, error: unknown, run: Run): void {
@@ -206,7 +207,7 @@ export class ServiceLog {
   }
 
   #onSecond(): void {
-    for (const [kind, used] of this.#used) this.#used.set(kind, Math.max(0, used - REPORT_LIMITS.perSecond));
+    this.#room.refill(REPORT_LIMITS.perSecond);
     if (this.#omitted === 0) return;
     const message = `output or errors of the service were omitted: the limit is ${REPORT_LIMITS.perSecond} calls a second`;
     this.#log("info", message, { count: this.#omitted });

@@ -1,5 +1,5 @@
+import { FairQueue } from "../../../kernel/fair-queue.ts";
 import type { Digest } from "../../../kernel/ids.ts";
-import { Turns } from "../../../kernel/turns.ts";
 import type { Owner } from "./places.ts";
 import type { Line, Session } from "./session.ts";
 
@@ -9,19 +9,19 @@ const SIGNED_TURNS = 15;
 /** Whether a user or an account has reached a limit of its own. */
 type OwnLimit = (holder: Digest) => boolean;
 /** Where a session waits apart. */
-type Apart = readonly [lines: Map<Digest, Turns<Session>>, holder: Digest];
+type Apart = readonly [lines: Map<Digest, FairQueue<Session>>, holder: Digest];
 
 /**
  * The sessions that wait at a gate. A session that waits only for the permits or the debt of its own user or
  * account waits apart, so that it is no queue for anybody else.
  */
 export class Lines {
-  readonly #common = new Turns<Session>();
-  readonly #forDebt = new Map<Digest, Turns<Session>>();
-  readonly #forPermits = new Map<Digest, Turns<Session>>();
+  readonly #common = new FairQueue<Session>();
+  readonly #forDebt = new Map<Digest, FairQueue<Session>>();
+  readonly #forPermits = new Map<Digest, FairQueue<Session>>();
   readonly #isAtDebtLimit: OwnLimit;
   readonly #isAtPermitLimit: OwnLimit;
-  readonly #signedTurns = new WeakMap<Turns<Session>, number>();
+  readonly #signedTurns = new WeakMap<FairQueue<Session>, number>();
 
   constructor(isAtDebtLimit: OwnLimit, isAtPermitLimit: OwnLimit) {
     this.#isAtDebtLimit = isAtDebtLimit;
@@ -73,27 +73,27 @@ export class Lines {
   }
 
   /** Moves one session of each holder that is below its limit again to the common lines. */
-  #rejoin(lines: Map<Digest, Turns<Session>>, isAtLimit: OwnLimit): void {
-    for (const [holder, turns] of lines) {
-      for (let hasJoined = isAtLimit(holder); !hasJoined && turns.size > 0;) {
-        const [line, session] = this.#next(turns, true);
+  #rejoin(lines: Map<Digest, FairQueue<Session>>, isAtLimit: OwnLimit): void {
+    for (const [holder, queue] of lines) {
+      for (let hasJoined = isAtLimit(holder); !hasJoined && queue.size > 0;) {
+        const [line, session] = this.#next(queue, true);
         const apart = this.#apart(line, session, false);
         this.#put(line, session, apart);
         hasJoined = apart === undefined;
       }
-      if (turns.size === 0) lines.delete(holder);
+      if (queue.size === 0) lines.delete(holder);
     }
   }
 
   /** A signed request that waits too long has an unknown outcome, whereas an unsigned one is only refused. */
-  #next(turns: Turns<Session>, prefersSigned: boolean): readonly [Line, Session] {
+  #next(queue: FairQueue<Session>, prefersSigned: boolean): readonly [Line, Session] {
     let first: Line | undefined;
-    if (prefersSigned && turns.has("signed") && !turns.has("urgent")) {
-      const turn = ((this.#signedTurns.get(turns) ?? 0) + 1) % (SIGNED_TURNS + 1);
-      this.#signedTurns.set(turns, turn);
+    if (prefersSigned && queue.has("signed") && !queue.has("urgent")) {
+      const turn = ((this.#signedTurns.get(queue) ?? 0) + 1) % (SIGNED_TURNS + 1);
+      this.#signedTurns.set(queue, turn);
       if (turn > 0) first = "signed";
     }
-    return turns.take(first) as readonly [Line, Session];
+    return queue.take(first) as readonly [Line, Session];
   }
 
   /** Where the session must wait apart. A new wait also stays behind the earlier ones there. */
@@ -110,16 +110,16 @@ export class Lines {
   #put(line: Line, session: Session, apart: Apart | undefined): void {
     if (apart === undefined) return this.#common.add(pathOf(line, session), session);
     const [lines, holder] = apart;
-    const turns = lines.get(holder) ?? new Turns();
-    turns.add(pathOf(line, session), session);
-    lines.set(holder, turns);
+    const queue = lines.get(holder) ?? new FairQueue();
+    queue.add(pathOf(line, session), session);
+    lines.set(holder, queue);
   }
 }
 
-function deleteFrom(lines: Map<Digest, Turns<Session>>, holder: Digest, path: string[]): void {
-  const turns = lines.get(holder);
-  turns?.delete(path);
-  if (turns?.size === 0) lines.delete(holder);
+function deleteFrom(lines: Map<Digest, FairQueue<Session>>, holder: Digest, path: string[]): void {
+  const queue = lines.get(holder);
+  queue?.delete(path);
+  if (queue?.size === 0) lines.delete(holder);
 }
 
 const pathOf = (line: Line, { account, caller, client }: Session): string[] => [

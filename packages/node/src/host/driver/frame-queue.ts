@@ -11,9 +11,10 @@ interface PeerQueue {
 
 /**
  * Fair queuing of frames: the peer with the lowest accumulated cost is served next, so a peer that sends more
- * delays only its own frames. Costs are in any unit. The caller must bound the size of the queue.
+ * delays only its own frames. The kernel's `FairQueue` counts items, and would let a peer with costly frames take
+ * most of the time. Costs are in any unit. The caller must bound the size of the queue.
  */
-export class FairQueue {
+export class FrameQueue {
   readonly #queues = new Map<ReplicaId, PeerQueue>();
   /**
    * Virtual time: the accumulated cost of the peer served last. An idle peer resumes here, without credit.

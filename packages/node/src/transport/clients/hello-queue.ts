@@ -1,4 +1,4 @@
-import { Turns } from "@destiny/core/kernel/turns";
+import { FairQueue } from "@destiny/core/kernel/fair-queue";
 import type { MaybePromise } from "@destiny/system/time/maybe-promise";
 import type { ClientConnection } from "./client-connection.ts";
 
@@ -11,8 +11,8 @@ type Greeter = Pick<ClientConnection, "source" | "pause" | "resume">;
  * Spreads the checks of hellos over the turns of the event loop. Accounts take turns, then their addresses,
  * then connections. A connection is not read while its hellos wait, which bounds their number.
  */
-export class HelloTurns {
-  readonly #turns = new Turns<Greeter>();
+export class HelloQueue {
+  readonly #queue = new FairQueue<Greeter>();
   readonly #checks = new Map<Greeter, (() => void)[]>();
   #checksThisTurn = 0;
 
@@ -23,7 +23,7 @@ export class HelloTurns {
       return check();
     }
     const checks = this.#checks.get(connection) ?? [];
-    if (checks.length === 0) this.#turns.add([account, connection.source, connection], connection);
+    if (checks.length === 0) this.#queue.add([account, connection.source, connection], connection);
     this.#checks.set(connection, checks);
     connection.pause("hellos");
     return new Promise((resolve) => checks.push(() => resolve(check())));
@@ -41,7 +41,7 @@ export class HelloTurns {
   #nextTurn(): void {
     this.#checksThisTurn = 0;
     while (this.#checksThisTurn < HELLOS_PER_TURN) {
-      const next = this.#turns.take();
+      const next = this.#queue.take();
       if (next === undefined) return;
       this.#checkNext(...next);
     }
@@ -52,7 +52,7 @@ export class HelloTurns {
     if (checks === undefined) return;
     this.#count();
     checks.shift()?.();
-    if (checks.length > 0) return this.#turns.add([account, connection.source, connection], connection);
+    if (checks.length > 0) return this.#queue.add([account, connection.source, connection], connection);
     this.#checks.delete(connection);
     connection.resume("hellos");
   }

@@ -3,9 +3,9 @@ type Level<Item> = Map<unknown, Level<Item> | Item>;
 
 /**
  * Items that wait under paths of equal length, such as organisation, user and session. At each level of the paths,
- * the names take turns.
+ * the names take turns, one item at a time (hierarchical round robin).
  */
-export class Turns<Item extends object> {
+export class FairQueue<Item extends object> {
   readonly #root: Level<Item> = new Map();
   /** Only this class changes the size. */
   size = 0;
