@@ -18,7 +18,6 @@ const ENTRIES = [
   "packages/node/src/process/{job-thread,watchdog,disk-watchdog}.ts",
   "packages/node/src/protocols/{loop-watchdog,load-for-simulation}.ts",
   "packages/operator/src/bridge/preload.ts",
-  "packages/runtime/src/loading/{copy,trace,typescript}-hooks.ts",
 ];
 
 /** Libraries with many modules load faster from a chunk. Those that draw the laboratory's figures are not installed. */

@@ -13,7 +13,7 @@ import { CURRENT } from "../support/releases/released-builds.ts";
 import { costlyService } from "../support/services/costly-service.ts";
 import { Program } from "../support/shell.ts";
 import { until } from "../support/until.ts";
-import { refuseNativeCode } from "../support/without-native-code.ts";
+import { WITHOUT_ADDON } from "../support/without-native-code.ts";
 
 const ID = { name: "costly", version: "1" };
 const commands: Record<string, (state: object, given: unknown) => unknown> = {};
@@ -58,7 +58,7 @@ async function startUnequal(module: string): Promise<TestCluster> {
   onTestFinished(() => cluster.close());
   const nodes = [
     [process.execPath, "--no-opt", "--no-maglev"],
-    [other, refuseNativeCode("destiny_bls")],
+    [other, WITHOUT_ADDON],
   ];
   for (const [index, node] of nodes.entries()) {
     const args = [entryPath(), "--config", cluster.local.replicaDirectory(2 + index), "--program", module];

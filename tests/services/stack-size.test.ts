@@ -5,20 +5,25 @@ import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
 import { DEEP, nodeWith, writeDeepService } from "../support/services/deep-service.ts";
 import { Program, run } from "../support/shell.ts";
-import { refuseNativeCode } from "../support/without-native-code.ts";
+import { WITHOUT_ADDON } from "../support/without-native-code.ts";
 
 const SCRIPT = `import { testService } from "destiny/testing";
   import service from "./service.mjs";
   console.log(await testService(service).client("ann").largest(1).catch((error) => error.message));`;
-const NO_ADDON = refuseNativeCode("destiny_bls");
-const NOTHING = refuseNativeCode("destiny_bls", "koffi");
+const NOTHING = [WITHOUT_ADDON, "--no-experimental-ffi"];
 const WIDE = "--stack-size=7500";
 
 test.each([
-  { machine: "without the addon", ulimit: "-s 8192", options: [NO_ADDON], prints: /^7\n$/ },
+  { machine: "without the addon", ulimit: "-s 8192", options: [WITHOUT_ADDON], prints: /^7\n$/ },
   { machine: "with a low soft limit", ulimit: "-S -s 2048", options: [], prints: /^7\n$/ },
-  { machine: "with Node's option alone", ulimit: "-s 8192", options: [NOTHING, WIDE], prints: /^7\n$/ },
-  { machine: "without native code", ulimit: "-s 8192", options: [NOTHING], prints: /smaller stack.*koffi/ },
+  {
+    machine: "with a low soft limit and no addon",
+    ulimit: "-S -s 2048",
+    options: [WITHOUT_ADDON],
+    prints: /^7\n$/,
+  },
+  { machine: "with Node's option alone", ulimit: "-s 8192", options: [...NOTHING, WIDE], prints: /^7\n$/ },
+  { machine: "without native code", ulimit: "-s 8192", options: NOTHING, prints: /smaller stack.*node:ffi/ },
 ])("testService $machine computes as a replica, or says why not", async ({ ulimit, options, prints }) => {
   const { folder } = writeDeepService();
   writeFileSync(join(folder, "try.mjs"), SCRIPT);

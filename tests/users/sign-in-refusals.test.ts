@@ -2,7 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { createServer } from "node:http";
+import { createServer, setGlobalProxyFromEnv } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -296,6 +296,8 @@ test("requests go through HTTPS_PROXY unless NO_PROXY names the provider, and no
   const proxy = createServer().on("connect", (_, socket) => socket.end("HTTP/1.1 403 Forbidden\r\n\r\n"));
   await once(proxy.listen(0, "127.0.0.1"), "listening");
   onTestFinished(() => void proxy.close());
+  // The gateway's proxy holds for the whole process, and this gives the earlier state back.
+  onTestFinished(setGlobalProxyFromEnv({ https_proxy: "http://127.0.0.1:1", no_proxy: "*" }));
   vi.stubEnv("https_proxy", `ada:hidden@127.0.0.1:${(proxy.address() as AddressInfo).port}`);
   const failure = (exceptions: string) => {
     vi.stubEnv("no_proxy", exceptions);

@@ -1,5 +1,4 @@
 // `node --import destiny/typescript program.ts`: Node loads TypeScript as a replica does.
-import { confinePreloads } from "@destiny/node/process/restart";
 import { importAdvice } from "@destiny/runtime/loading/import-advice";
 import { loadTypeScript } from "@destiny/runtime/loading/load-typescript";
 
@@ -10,7 +9,6 @@ if (Number.parseInt(process.versions.node, 10) < 26) {
   );
   process.exit(2);
 }
-confinePreloads();
 loadTypeScript();
 process.on("uncaughtExceptionMonitor", (error) => {
   const advice = importAdvice(error);

@@ -14,7 +14,7 @@ import {
   tokenRefused,
 } from "./identity-provider.ts";
 import { paced } from "./paced.ts";
-import { describeUnreachable, fetchThrough, type ProviderFetch } from "./provider-fetch.ts";
+import { describeUnreachable, useProxy } from "./provider-fetch.ts";
 import type { SignInSettings } from "./settings.ts";
 
 const TIMEOUT_SECONDS = 10;
@@ -31,18 +31,15 @@ type Tokens = openid.TokenEndpointResponse & openid.TokenEndpointResponseHelpers
 export class OpenIdProvider implements IdentityProvider {
   readonly #settings: SignInSettings;
   readonly #log: Pick<Logger, "warn">;
-  readonly #fetch: ProviderFetch;
-  readonly #accessTokens = new AccessTokens(() =>
-    this.#ask((configuration) => fetchKeys(configuration, this.#fetch)),
-  );
-  readonly #discover = paced(() => discover(this.#settings, this.#fetch));
+  readonly #accessTokens = new AccessTokens(() => this.#ask(fetchKeys));
+  readonly #discover = paced(() => discover(this.#settings));
   #configuration: openid.Configuration | undefined;
   #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(settings: SignInSettings, log: Pick<Logger, "warn">) {
     this.#settings = settings;
     this.#log = log;
-    this.#fetch = fetchThrough(settings.proxy);
+    if (settings.proxy !== undefined) useProxy(settings.proxy);
   }
 
   /** Logs a warning if the provider cannot be used now. Never rejects. */
@@ -193,10 +190,7 @@ export class OpenIdProvider implements IdentityProvider {
   }
 }
 
-function discover(
-  { provider, clientId, clientSecret }: SignInSettings,
-  send: ProviderFetch,
-): Promise<openid.Configuration> {
+function discover({ provider, clientId, clientSecret }: SignInSettings): Promise<openid.Configuration> {
   const url = new URL(provider);
   const authenticate: openid.ClientAuth = (server, ...rest) => {
     const takesPost = server.token_endpoint_auth_methods_supported?.includes("client_secret_post");
@@ -206,15 +200,14 @@ function discover(
   return openid.discovery(url, clientId, undefined, authenticate, {
     timeout: TIMEOUT_SECONDS,
     execute,
-    [openid.customFetch]: send,
   });
 }
 
-async function fetchKeys(configuration: openid.Configuration, send: ProviderFetch): Promise<JSONWebKeySet> {
+async function fetchKeys(configuration: openid.Configuration): Promise<JSONWebKeySet> {
   const { issuer, jwks_uri: url = "" } = configuration.serverMetadata();
   if (!(url.startsWith("https:") || issuer.startsWith("http:")))
     throw new Error("its keys have no https:// address");
-  const response = await send(url, {
+  const response = await fetch(url, {
     redirect: "error",
     signal: AbortSignal.timeout(TIMEOUT_SECONDS * 1_000),
   });

@@ -1,7 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-
-/** Sends a request to the identity provider. */
-export type ProviderFetch = (url: string, options: object) => Promise<Response>;
+import { http } from "@destiny/system/network/http";
 
 /** The outbound proxy that the environment names for this provider's scheme. Throws `ConfigurationError`. */
 export function proxyFor(provider: string): string | undefined {
@@ -13,20 +11,13 @@ export function proxyFor(provider: string): string | undefined {
   throw new ConfigurationError("HTTPS_PROXY must be an address such as http://proxy.example.org:3128");
 }
 
-/** A `fetch` through this proxy, except to the hosts in `NO_PROXY`. */
-export function fetchThrough(proxy: string | undefined): ProviderFetch {
-  if (proxy === undefined) return fetch;
-  const loading = import("undici").then((undici) => ({
-    send: undici.fetch,
-    dispatcher: new undici.EnvHttpProxyAgent({ httpsProxy: proxy, httpProxy: "" }),
-  }));
-  return async (url, options) => {
-    const { send, dispatcher } = await loading;
-    const response = await send(url, { ...options, dispatcher });
-    // Callers test for Node's own class.
-    const body = response.body && (await response.arrayBuffer());
-    return new Response(body, { status: response.status, headers: [...response.headers] });
-  };
+/**
+ * Sends this process's requests to `https:` through a proxy, except to the hosts in `NO_PROXY`. Outgoing messages
+ * never take it, because a gateway with sign-in delivers none.
+ */
+export function useProxy(proxy: string): void {
+  const { no_proxy, NO_PROXY } = process.env;
+  http.setGlobalProxyFromEnv({ https_proxy: proxy, no_proxy: no_proxy ?? NO_PROXY ?? "" });
 }
 
 /** Why a request has got no response, with the variable that the operator should check. */

@@ -1,5 +1,6 @@
-import type { InitializeHook, LoadHook, ResolveHook } from "node:module";
+import type { LoadHookSync, ResolveHookSync } from "node:module";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { registerImportHooks } from "./import-hooks.ts";
 
 /** What the hooks know of the copy of a program. */
 export interface CopyData {
@@ -9,37 +10,35 @@ export interface CopyData {
   readonly home: string;
   /** Paths of Destiny that a stored version may import, each with the name that has its exports now. */
   readonly movedImports: ReadonlyMap<string, string>;
-  /** The only element is 1 while the copy loads. */
-  readonly isLoading: Int32Array;
+  isLoading: boolean;
   /** By path: the source as an ES module, and where the imports lead. */
   readonly modules: ReadonlyMap<string, { source: string; imports: Readonly<Record<string, string>> }>;
 }
 
-let copy: CopyData;
+/** Leads the imports of the copy's modules to the copy, and gives Node their sources. */
+export function registerCopy(copy: CopyData): void {
+  registerImportHooks({ resolve: resolverOf(copy), load: loaderOf(copy) });
+}
 
-/** For `module.register`: takes the copy. @public */
-export const initialize: InitializeHook<CopyData> = (given) => {
-  copy = given;
-};
+function resolverOf(copy: CopyData): ResolveHookSync {
+  return (name, context, nextResolve) => {
+    if (name.endsWith(copy.mark)) return { url: name, shortCircuit: true };
+    const { parentURL = "" } = context;
+    // The URL of a CommonJS module has no mark.
+    const mayBeCopy = parentURL.endsWith(copy.mark) || (copy.isLoading && parentURL.startsWith("file:"));
+    const importer = mayBeCopy ? copy.modules.get(fileURLToPath(parentURL)) : undefined;
+    if (importer === undefined) return nextResolve(name, context);
+    const path = importer.imports[`import ${name}`];
+    const query = /\?[^#]*/.exec(name)?.[0] ?? "";
+    if (path !== undefined) return { url: pathToFileURL(path).href + query + copy.mark, shortCircuit: true };
+    if (!/^@?destiny(\/|$)/.test(name)) return nextResolve(name, context);
+    return nextResolve(copy.movedImports.get(name) ?? name, { ...context, parentURL: copy.home });
+  };
+}
 
-/** For `module.register`: leads the imports of the copy's modules to the copy. @public */
-export const resolve: ResolveHook = (name, context, nextResolve) => {
-  if (name.endsWith(copy.mark)) return { url: name, shortCircuit: true };
-  const { parentURL = "" } = context;
-  // The URL of a CommonJS module has no mark.
-  const mayBeCopy =
-    parentURL.endsWith(copy.mark) || (copy.isLoading[0] === 1 && parentURL.startsWith("file:"));
-  const importer = mayBeCopy ? copy.modules.get(fileURLToPath(parentURL)) : undefined;
-  if (importer === undefined) return nextResolve(name, context);
-  const path = importer.imports[`import ${name}`];
-  const query = /\?[^#]*/.exec(name)?.[0] ?? "";
-  if (path !== undefined) return { url: pathToFileURL(path).href + query + copy.mark, shortCircuit: true };
-  if (!/^@?destiny(\/|$)/.test(name)) return nextResolve(name, context);
-  return nextResolve(copy.movedImports.get(name) ?? name, { ...context, parentURL: copy.home });
-};
-
-/** For `module.register`: gives Node the sources of the copy. @public */
-export const load: LoadHook = (url, context, nextLoad) => {
-  const module = url.endsWith(copy.mark) ? copy.modules.get(fileURLToPath(url)) : undefined;
-  return module ? { format: "module", source: module.source, shortCircuit: true } : nextLoad(url, context);
-};
+function loaderOf(copy: CopyData): LoadHookSync {
+  return (url, context, nextLoad) => {
+    const module = url.endsWith(copy.mark) ? copy.modules.get(fileURLToPath(url)) : undefined;
+    return module ? { format: "module", source: module.source, shortCircuit: true } : nextLoad(url, context);
+  };
+}

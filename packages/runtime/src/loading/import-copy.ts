@@ -4,10 +4,9 @@ import Module, { createRequire } from "node:module";
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import { present } from "@destiny/core/kernel/invariant";
-import type { CopyData } from "./copy-hooks.ts";
+import { type CopyData, registerCopy } from "./copy-hooks.ts";
 import type { CompilableModule } from "./load-typescript.ts";
-import { compiledUrlOf, type ProgramModule } from "./program-trace.ts";
-import { registerQuietly } from "./register-hooks.ts";
+import type { ProgramModule } from "./program-trace.ts";
 import { withoutTypes } from "./strip-types.ts";
 
 type Exports = Record<string, unknown>;
@@ -33,25 +32,24 @@ export async function importCopy(
   served: Promise<Exports>,
 ): Promise<Exports> {
   const mark = `#copy-${randomUUID()}`;
-  const isLoading = new Int32Array(new SharedArrayBuffer(4)).fill(1);
   const sources = modules.map(
     (each) => [each.path, { imports: each.imports, source: esSourceOf(each, mark) }] as const,
   );
   const data: CopyData = {
     mark,
-    isLoading,
+    isLoading: true,
     home: pathToFileURL(home).href,
     modules: new Map(sources),
     movedImports: MOVED_IMPORTS,
   };
-  registerQuietly(compiledUrlOf(`copy-hooks.js${mark}`), { data });
+  registerCopy(data);
 
   const copy = new CopiedModules(modules, mark, home);
   // `_load` lies below the guard of `require`, so a command of the copy is refused what the original was.
   const { _load: original } = LOADER;
   LOADER._load = (name, importer, ...rest) => {
     // A `require` that `createRequire` has made for the copy can be recognised only by the time of its first call.
-    if (isLoading[0] === 1 && importer && LOADER._cache[importer.filename] !== importer)
+    if (data.isLoading && importer && LOADER._cache[importer.filename] !== importer)
       copy.importers.add(importer);
     if (!(importer && copy.importers.has(importer))) return original.call(Module, name, importer, ...rest);
     const moved = MOVED_IMPORTS.get(name) ?? name;
@@ -61,7 +59,7 @@ export async function importCopy(
   try {
     return await Promise.race([served, copy.importEntry()]);
   } finally {
-    isLoading.fill(0);
+    data.isLoading = false;
   }
 }
 

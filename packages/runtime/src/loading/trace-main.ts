@@ -3,14 +3,14 @@
 
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
-import Module, { createRequire, register } from "node:module";
+import Module, { createRequire, type ResolveHookSync } from "node:module";
 import { dirname, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { pathToFileURL } from "node:url";
 import { types } from "node:util";
 import vm from "node:vm";
-import { MessageChannel, receiveMessageOnPort } from "node:worker_threads";
 import { withImportAdvice } from "./import-advice.ts";
+import { registerImportHooks } from "./import-hooks.ts";
 import { ImportRecord, pathOf } from "./import-record.ts";
 import { loadTypeScript } from "./load-typescript.ts";
 import type { FailedTrace, TracedModule, TraceGuide } from "./program-trace.ts";
@@ -22,7 +22,8 @@ const TYPESCRIPT = /\.[cm]?ts$/i;
 const [runtime = "", , mode, ownFolder = "", program = "", ...args] = process.argv;
 const require = createRequire(import.meta.url);
 const entry = require.resolve(program);
-const { port1: reports, port2 } = new MessageChannel();
+/** The importer, the name and the result of each import that is not noted yet. */
+const reports: [importer: string, name: string, url: string][] = [];
 const record = new ImportRecord(entry, ownFolder);
 const { imports, loaded, missing } = record;
 const guidedExports = new Map<string, TracedModule["exports"]>();
@@ -38,16 +39,23 @@ function noteRequire(importer: string, name: string): void {
   }
 }
 
-function noteReports(): void {
-  for (let report = receiveMessageOnPort(reports); report; report = receiveMessageOnPort(reports)) {
-    const [importer, name, url] = report.message as [string, string, string];
-    record.note(pathOf(importer), "import", name, pathOf(url));
+const reportImport: ResolveHookSync = (name, context, nextResolve) => {
+  let url = "";
+  try {
+    const result = nextResolve(name, context);
+    url = result.url;
+    return result;
+  } finally {
+    reports.push([context.parentURL ?? "", name, url]);
   }
+};
+
+function noteReports(): void {
+  for (const [importer, name, url] of reports.splice(0))
+    record.note(pathOf(importer), "import", name, pathOf(url));
 }
 
-/**
- * Resolves the imports that a module declares. Hooks do not see those of an ES module that `require` loads.
- */
+/** Resolves the imports that a module declares, which needs no run of the module. */
 function noteDeclarations(path: string): void {
   if (/\.(json|node)$/.test(path)) return;
   const source = TYPESCRIPT.test(path) ? readWithoutTypes(path) : readFileSync(path, "utf8");
@@ -111,7 +119,7 @@ async function prepare(packages: readonly string[]): Promise<void> {
 
 async function load(): Promise<void> {
   if (TYPESCRIPT.test(entry)) loadTypeScript();
-  register("./trace-hooks.js", import.meta.url, { data: port2, transferList: [port2] });
+  registerImportHooks({ resolve: reportImport });
   Module.prototype.require = new Proxy(Module.prototype.require, {
     apply(original, importer: Module, [name]: [string]) {
       noteRequire(importer.filename, name);

@@ -8,8 +8,6 @@ export interface NodeOption {
   readonly text: string;
   /** Whether it loads a module before the program. */
   readonly isPreload: boolean;
-  /** The module that it preloads by `require`. */
-  readonly required?: string;
 }
 
 /** Splits `NODE_OPTIONS` as Node does. Only a preload is joined with its value. */
@@ -22,7 +20,6 @@ export function parseNodeOptions(variable = ""): NodeOption[] {
     options.push({
       text: [word, ...next].join(" "),
       isPreload: name !== undefined,
-      ...((name === "-r" || name === "--require") && { required: value ?? unquote(next.join()) }),
     });
   }
   return options;

@@ -1,7 +1,6 @@
 import { once } from "node:events";
 import { afterEach, expect, test, vi } from "vitest";
 import { startThread } from "../threads/start-thread.ts";
-import { parseNodeOptions } from "./node-options.ts";
 import { spawnNodeSync } from "./start-node.ts";
 
 const PRELOADS = '-r a --require="/b c/d" "--import" "e \\" f" --import=g --experimental_loader h --loader=i';
@@ -18,9 +17,4 @@ test("a thread runs no preload", async () => {
   vi.stubEnv("NODE_OPTIONS", PRELOADS);
   const code = 'import { parentPort } from "node:worker_threads"; parentPort.postMessage("ready")';
   expect(await once(startThread(new URL(`data:text/javascript,${code}`)), "message")).toEqual(["ready"]);
-});
-
-test("the names of required modules are read as Node reads them", () => {
-  const options = parseNodeOptions(`${PRELOADS} --require "j\\\\k"`);
-  expect(options.flatMap(({ required }) => required ?? [])).toEqual(["a", "/b c/d", "j\\k"]);
 });

@@ -1,21 +1,19 @@
 // Does what native/stack-size.c of the package crypto does, on a machine where that addon is not compiled.
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
-
-/** The part of koffi that is used here: calls of the C functions that the process has loaded. */
-interface Ffi {
-  load(path: null): { func(declaration: string): (...args: unknown[]) => number | bigint };
-}
-type OwnFunctions = ReturnType<Ffi["load"]>;
+import type * as Ffi from "node:ffi";
 
 const RLIMIT_STACK = 3;
+const GET_ISOLATE = "_ZN2v87Isolate10GetCurrentEv";
+const SET_STACK_LIMIT = "_ZN2v87Isolate13SetStackLimitEm";
 
-/** Returns koffi, which has binaries for all supported systems, or the load error. */
-export function loadFfi(): Ffi | Error {
+/** `node:ffi`, unless this Node lacks it. A user cannot act on its warning that it is experimental. */
+export function loadFfi(): typeof Ffi | undefined {
+  const { emitWarning } = process;
+  process.emitWarning = () => undefined;
   try {
-    return createRequire(import.meta.url)("koffi") as Ffi;
-  } catch (error) {
-    return error instanceof Error ? error : new Error(String(error));
+    return process.getBuiltinModule("node:ffi");
+  } finally {
+    process.emitWarning = emitWarning;
   }
 }
 
@@ -29,29 +27,37 @@ export function systemStackLimits(): { readonly soft: number; readonly hard: num
 /** Gives V8 so much of the main thread's stack, if that stack can have `systemKib`. Returns whether it has. */
 export function setStackByFfi(kib: number, systemKib: number): boolean {
   const ffi = loadFfi();
-  if (ffi instanceof Error || !["linux", "darwin"].includes(process.platform)) return false;
-  const own = ffi.load(null);
-  const top = process.platform === "darwin" ? topUnderMacOs(own, systemKib) : topUnderLinux(own, systemKib);
+  if (ffi === undefined || !["linux", "darwin"].includes(process.platform)) return false;
+  const top = process.platform === "darwin" ? topUnderMacOs(ffi, systemKib) : topUnderLinux(ffi, systemKib);
   if (top === undefined) return false;
-  // v8::Isolate::GetCurrent() and v8::Isolate::SetStackLimit(uintptr_t)
-  const isolate = own.func("uintptr_t _ZN2v87Isolate10GetCurrentEv()")();
-  own.func("void _ZN2v87Isolate13SetStackLimitEm(uintptr_t, uintptr_t)")(isolate, top - BigInt(kib * 1024));
+  const { functions: v8 } = ffi.dlopen(null, {
+    [GET_ISOLATE]: { return: "pointer" },
+    [SET_STACK_LIMIT]: { arguments: ["pointer", "pointer"] },
+  });
+  v8[SET_STACK_LIMIT](v8[GET_ISOLATE](), top - BigInt(kib * 1024));
   return true;
 }
 
-function topUnderMacOs(own: OwnFunctions, systemKib: number): bigint | undefined {
-  const thread = own.func("uintptr_t pthread_self()")();
-  if (own.func("size_t pthread_get_stacksize_np(uintptr_t)")(thread) < systemKib * 1024) return undefined;
-  return BigInt(own.func("uintptr_t pthread_get_stackaddr_np(uintptr_t)")(thread));
+function topUnderMacOs(ffi: typeof Ffi, systemKib: number): bigint | undefined {
+  const { functions } = ffi.dlopen(null, {
+    pthread_self: { return: "pointer" },
+    pthread_get_stacksize_np: { arguments: ["pointer"], return: "uint64" },
+    pthread_get_stackaddr_np: { arguments: ["pointer"], return: "pointer" },
+  });
+  const thread = functions.pthread_self();
+  if (functions.pthread_get_stacksize_np(thread) < systemKib * 1024) return undefined;
+  return functions.pthread_get_stackaddr_np(thread);
 }
 
 /** Linux lets a stack grow up to the present soft limit, which a process may raise up to the hard one. */
-function topUnderLinux(own: OwnFunctions, systemKib: number): bigint | undefined {
+function topUnderLinux(ffi: typeof Ffi, systemKib: number): bigint | undefined {
   if (systemStackLimits().soft < systemKib) {
+    const signature = { arguments: ["int32", "pointer"], return: "int32" } as const;
+    const { functions } = ffi.dlopen(null, { getrlimit: signature, setrlimit: signature });
     const limits = new BigUint64Array(2);
-    own.func("int getrlimit(int, void *)")(RLIMIT_STACK, limits);
+    functions.getrlimit(RLIMIT_STACK, limits);
     limits[0] = BigInt(systemKib * 1024);
-    if (own.func("int setrlimit(int, void *)")(RLIMIT_STACK, limits) !== 0) return undefined;
+    if (functions.setrlimit(RLIMIT_STACK, limits) !== 0) return undefined;
   }
   const top = /^\w+-(\w+) .* \[stack\]$/m.exec(ownProcessFile("maps"))?.[1];
   return top === undefined ? undefined : BigInt(`0x${top}`);

@@ -24,12 +24,12 @@ export function widenStack(): boolean {
 /** Why {@link widenStack} fails or would fail, and what helps; null if it succeeds. Leaves the stack as it is. */
 export function whyStackIsSmall(): string | null {
   const isAllowed = (): boolean => isMainThread && systemStackLimits().hard >= SYSTEM_KIB;
-  const hasSetter = (): boolean => addonSetter() !== undefined || !(loadFfi() instanceof Error);
+  const hasSetter = (): boolean => addonSetter() !== undefined || loadFfi() !== undefined;
   canBeWide ??= isWide ?? ((isAllowed() && hasSetter()) || hasRoom());
   if (isWide ?? canBeWide) return null;
   if (!isMainThread) return "this is a worker thread: give the worker resourceLimits.stackSizeMb: 8";
   if (isAllowed() && !hasSetter())
-    return `neither the native addon nor the package koffi loads: install Destiny with its optional dependencies, or use node --stack-size=${STACK_KIB}`;
+    return `neither the native addon nor node:ffi loads: use node --stack-size=${STACK_KIB}`;
   return "the system limits its size: set ulimit -s 8192, or LimitSTACK=8M under systemd";
 }
 
@@ -44,7 +44,7 @@ function addonSetter(): ((kib: number) => boolean) | undefined {
 }
 
 function setStackSize(): boolean {
-  // The addon comes first, because it is loaded already and koffi takes 15 to 35 ms.
+  // The addon comes first, because `node:ffi` is experimental.
   if (addonSetter()?.(STACK_KIB) !== true && !setStackByFfi(STACK_KIB, SYSTEM_KIB)) return false;
   // V8 reads the option to tell this stack from those of WebAssembly.
   setFlagsFromString(`--stack-size=${STACK_KIB}`);
