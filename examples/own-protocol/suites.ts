@@ -1,6 +1,6 @@
 // The tests that every built-in agreement passes, for the protocol in two-step.ts:
 //
-//   node --import destiny/typescript suites.ts
+//   node suites.ts
 import { test } from "node:test";
 import { agreementSuite, MessageKind, viewChangeSuite } from "destiny/lab";
 import twoStep, { Kind } from "./two-step.ts";

@@ -17,7 +17,7 @@ test("the examples with testService print what their comments say", async () => 
   const project = new ManualProject();
   const imports = scripts.map(({ file }) => `console.log("${file}");\nawait import("./${file}");\n`);
   project.write("all.ts", imports.join(""));
-  expect(await project.run("node --import destiny/typescript all.ts")).toBe(
+  expect(await project.run("node all.ts")).toBe(
     scripts.map((script) => `${script.file}\n${printedBy(script)}`).join(""),
   );
 });

@@ -56,7 +56,7 @@ export class ManualProject {
     const blocks = BLOCKS.filter((block) => block.page === page && !isUnitScript(block));
     const steps = blocks.flatMap((block) =>
       isScript(block)
-        ? [{ line: `node --import destiny/typescript ${block.file}`, output: printedBy(block) }]
+        ? [{ line: `node ${block.file}`, output: printedBy(block) }]
         : commandsOf(block),
     );
     expect(steps, page).not.toEqual([]);

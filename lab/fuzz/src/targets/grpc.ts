@@ -12,7 +12,7 @@ const PUT = messageType("PutRequest");
 const HELD_BYTES_MAX = 4 * 2 ** 20;
 
 /** Reads the requests of a streaming call whose body is the input. */
-function receive(input: Uint8Array): Promise<unknown> {
+async function receive(input: Uint8Array): Promise<unknown> {
   const stream: Partial<Http2Stream> = {
     headers: {},
     onClose: () => undefined,
@@ -22,7 +22,9 @@ function receive(input: Uint8Array): Promise<unknown> {
     },
   };
   const call = new GrpcCall(stream as Http2Stream, "client", new AddressShares(HELD_BYTES_MAX));
-  return Array.fromAsync(call.receiveAll(PUT));
+  const requests: unknown[] = [];
+  for await (const request of call.receiveAll(PUT)) requests.push(request);
+  return requests;
 }
 
 const MESSAGE = PUT.encode({ key: bytes(2), value: bytes(9) }).finish();

@@ -11,8 +11,14 @@ export interface CopyData {
   /** Paths of Destiny that a stored version may import, each with the name that has its exports now. */
   readonly movedImports: ReadonlyMap<string, string>;
   isLoading: boolean;
-  /** By path: the source as an ES module, and where the imports lead. */
-  readonly modules: ReadonlyMap<string, { source: string; imports: Readonly<Record<string, string>> }>;
+  /** By path. */
+  readonly modules: ReadonlyMap<string, CopiedModule>;
+}
+
+/** The source as an ES module, and where the imports lead. */
+interface CopiedModule {
+  readonly source: string;
+  readonly imports: Readonly<Record<string, string>>;
 }
 
 /** Leads the imports of the copy's modules to the copy, and gives Node their sources. */
@@ -23,10 +29,7 @@ export function registerCopy(copy: CopyData): void {
 function resolverOf(copy: CopyData): ResolveHookSync {
   return (name, context, nextResolve) => {
     if (name.endsWith(copy.mark)) return { url: name, shortCircuit: true };
-    const { parentURL = "" } = context;
-    // The URL of a CommonJS module has no mark.
-    const mayBeCopy = parentURL.endsWith(copy.mark) || (copy.isLoading && parentURL.startsWith("file:"));
-    const importer = mayBeCopy ? copy.modules.get(fileURLToPath(parentURL)) : undefined;
+    const importer = moduleOf(copy, context.parentURL);
     if (importer === undefined) return nextResolve(name, context);
     const path = importer.imports[`import ${name}`];
     const query = /\?[^#]*/.exec(name)?.[0] ?? "";
@@ -34,6 +37,12 @@ function resolverOf(copy: CopyData): ResolveHookSync {
     if (!/^@?destiny(\/|$)/.test(name)) return nextResolve(name, context);
     return nextResolve(copy.movedImports.get(name) ?? name, { ...context, parentURL: copy.home });
   };
+}
+
+/** The copy's module at this URL. The URL of a CommonJS module has no mark. */
+function moduleOf({ mark, isLoading, modules }: CopyData, url = ""): CopiedModule | undefined {
+  const mayBeCopy = url.endsWith(mark) || (isLoading && url.startsWith("file:"));
+  return mayBeCopy ? modules.get(fileURLToPath(url)) : undefined;
 }
 
 function loaderOf(copy: CopyData): LoadHookSync {

@@ -17,7 +17,7 @@ import { loadCopy, saveCopy } from "../upgrades/approval/program-copy.ts";
 import { inspectProgram, modulesOf } from "../upgrades/approval/program-files.ts";
 import { importVersion } from "./load-service.ts";
 import { digestOfProgram } from "./program-digest.ts";
-import { compiledUrlOf, traceProgram } from "./program-trace.ts";
+import { traceProgram } from "./program-trace.ts";
 
 const ES = "export default FEE;\n";
 const COMMON = "exports.fee = FEE;\n";
@@ -68,7 +68,7 @@ function write(
 
 test("a replica reads the same modules by itself as a child process does", () => {
   const entry = join(write(FILES), "shop.mts");
-  const script = `import { readProgram } from "${compiledUrlOf("../upgrades/approval/read-program.js")}";
+  const script = `import { readProgram } from "${import.meta.resolve("../upgrades/approval/read-program.ts")}";
     console.log(JSON.stringify(readProgram(process.argv[1])));`;
   const args = [...RUNTIME_OPTIONS, "--input-type=module", "--eval", script, entry];
   const read = JSON.parse(execFileSync(process.execPath, args, { encoding: "utf8" }));
@@ -92,8 +92,8 @@ test("the digest covers the modules of all forms of import and of packages, in a
 test("a copy gives the recorded fees beside the edited program at the same paths", () => {
   const folder = write(FILES);
   const entry = join(folder, "shop.mts");
-  const script = `import { importCopy } from "${compiledUrlOf("import-copy.js")}";
-    import { importModule } from "${compiledUrlOf("load-service.js")}";
+  const script = `import { importCopy } from "${import.meta.resolve("./import-copy.ts")}";
+    import { importModule } from "${import.meta.resolve("./load-service.ts")}";
     const edited = await importModule(process.argv[2]);
     const copy = await importCopy(${JSON.stringify(traceProgram(entry))}, process.argv[2], new Promise(() => {}));
     console.log(copy.fees.join(""), edited.fees.join(""));`;
@@ -106,7 +106,7 @@ test("a copy gives the recorded fees beside the edited program at the same paths
 test("all forms of import work from a version file", () => {
   const traced = traceProgram(join(write(FILES), "shop.mts"));
   const { modules } = decodeVersion(encodeVersion({ name: "shop", version: "1" }, traced), "shop.json");
-  const script = `import { importCopy } from "${compiledUrlOf("import-copy.js")}";
+  const script = `import { importCopy } from "${import.meta.resolve("./import-copy.ts")}";
     console.log((await importCopy(${JSON.stringify(modules)}, "/", new Promise(() => {}))).fees.join(""));`;
   expect(String(execFileSync(process.execPath, [join(write({ "run.mjs": script }), "run.mjs")]))).toBe(
     "111111111\n",
@@ -187,8 +187,8 @@ test("a program that holds a lock has the digest of its first run", () => {
     "shop.mjs":
       'import { mkdirSync } from "node:fs"; import "./fee.mjs"; mkdirSync(new URL("lock", import.meta.url));',
     "fee.mjs": ES,
-    "inspect.mjs": `import { inspectProgram } from "${compiledUrlOf("../upgrades/approval/program-files.js")}";
-      import { STORE_PROGRAM as program } from "${compiledUrlOf("../program/program.js")}";
+    "inspect.mjs": `import { inspectProgram } from "${import.meta.resolve("../upgrades/approval/program-files.ts")}";
+      import { STORE_PROGRAM as program } from "${import.meta.resolve("../program/program.ts")}";
       console.log(String((await inspectProgram({ file: "shop.mjs", program, directory: "." })).loadedDigest()));`,
   });
   const digest = digestOfProgram(join(folder, "shop.mjs"));

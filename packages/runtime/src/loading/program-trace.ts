@@ -71,19 +71,12 @@ export function traceArguments(
   path: string,
   { mode = "run", execArgv = [], args = [] }: TraceOptions = {},
 ): string[] {
-  const main = fileURLToPath(compiledUrlOf("trace-main.js"));
+  // The built program, also where this module runs from its source.
+  const main = fileURLToPath(new URL("../../dist/loading/trace-main.js", import.meta.url));
   return [...execArgv, ...TRACE_OPTIONS, main, mode, OWN_PACKAGES + sep, path, ...args];
 }
 
 /** Reads the files of traced modules. */
 export function withContents(modules: readonly TracedModule[]): ProgramModule[] {
   return modules.map((module) => ({ ...module, content: readFileSync(module.path, "latin1") }));
-}
-
-/**
- * The URL of a file of this folder in `dist`. Tests import this module as TypeScript, which other processes
- * and threads cannot run.
- */
-export function compiledUrlOf(name: string): URL {
-  return new URL(`../../dist/loading/${name}`, import.meta.url);
 }

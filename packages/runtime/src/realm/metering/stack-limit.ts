@@ -1,6 +1,7 @@
 // Does what native/stack-size.c of the package crypto does, on a machine where that addon is not compiled.
-import { readFileSync } from "node:fs";
+
 import type * as Ffi from "node:ffi";
+import { readFileSync } from "node:fs";
 
 const RLIMIT_STACK = 3;
 const GET_ISOLATE = "_ZN2v87Isolate10GetCurrentEv";
