@@ -32,6 +32,7 @@ import type { ConnectedUser } from "./connected-user.ts";
 import type { EmittedEvent } from "./emitted-event.ts";
 import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
 import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
+import { catchUp } from "./live/catch-up.ts";
 import { cursorHandle } from "./live/cursor-handle.ts";
 import { liveHandles } from "./live/live-handles.ts";
 import type { CursorQueries, LiveQueries } from "./live/types.ts";
@@ -147,6 +148,14 @@ export class Connection extends Store implements Sealing {
   ): LiveQueries<Queries> {
     this.#liveHandleOf ??= liveHandles(this.#transport);
     return this.#liveHandleOf(service) as LiveQueries<Queries>;
+  }
+
+  /**
+   * Resolves when every live query of this connection that has a listener shows a state which contains every command
+   * that was answered before this call.
+   */
+  async catchUp(options?: Pick<CallOptions, "signal" | "timeoutMillis">): Promise<void> {
+    await catchUp(this.#transport, options);
   }
 
   /**

@@ -127,6 +127,7 @@ function transportOf(client: Client, surroundings: Surroundings, options: Common
       newest: (signal) => held.behind(readNewestEvent(client.reader, { signal })),
     },
     subscriptions: subscriptionsOf(client),
+    timeoutMillis,
     attachments: { timeoutMillis, client: () => attachmentsOf(client) },
     issuer: {
       id: toHex(surroundings.cluster.cluster),

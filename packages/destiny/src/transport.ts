@@ -1,7 +1,7 @@
 import type { AttachmentAccess } from "@destiny/client/attachments/references";
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import type { Subscriber } from "@destiny/client/live/subscription";
+import type { Subscriptions } from "@destiny/client/live/subscriptions";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { SealingAccess } from "@destiny/client/sealed/sealing-access";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
@@ -75,7 +75,9 @@ export interface Transport {
   readonly user?: { certificate(): ConnectedUser; signOut(): Promise<void> } | undefined;
   readonly attachments?: { readonly timeoutMillis: number; client(): AttachmentAccess["attachments"] };
   readonly events?: EventAccess;
-  readonly subscriptions?: { subscribe(operation: Uint8Array, subscriber: Subscriber): () => void };
+  readonly subscriptions?: Pick<Subscriptions, "subscribe" | "catchUp">;
+  /** The connection's default for a call. */
+  readonly timeoutMillis?: number;
   readonly issuer?: ReceiptIssuer;
   readonly sealing?: SealingAccess | undefined;
   execute(operation: Operation, options: CallOptions, receipt?: ReceiptOption): Promise<Executed>;

@@ -41,14 +41,15 @@ export async function subscribeRoute(
   const answer = await streams.answer(request, {
     after: STREAM_ID,
     read: (signal) =>
-      new LiveStream({ signal, present, subscribe: (each) => subscriptions.subscribe(operation, each) }),
+      new LiveStream({ signal, present, subscribe: (each) => subscriptions.subscribe([operation], each) }),
   });
   const id = callIdOf(context.backend.service().caller, call);
   return { ...answer, headers: { ...answer.headers, "Destiny-Call-Id": id } };
 }
 
 /** A failure that a change of the state can end is an event. Any other failure ends the stream. */
-function present(outcome: Outcome): StreamedEvent & Record<string, unknown> {
+function present(outcomes: readonly Outcome[]): StreamedEvent & Record<string, unknown> {
+  const outcome = outcomes[0] as Outcome;
   if (outcome.ok) return { value: decodeJson(outcome.result), version: versionOf(outcome.result) };
   const error = callError(outcome, {});
   if (error.code === "call-failed" || outcome.code === OutcomeCode.ResultTooLarge) return { ...error.body };

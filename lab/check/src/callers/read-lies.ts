@@ -101,25 +101,22 @@ export function lieToReaders(harness: Harness, earlier: CertifiedRead[], tally: 
     if (harness.plan.forgesVouches === true) relayTo(forger, harness);
     harness.falseReads.set(self, (read) => {
       if (read.topic === ReadTopic.Unanimous && liar.random.chance(0.9)) return forger.open(read);
-      // Some streams of pushes get the lies that fit every read.
-      const isOfFeed =
-        read.topic === ReadTopic.Live || (read.topic === ReadTopic.Push && feedRandom.chance(0.6));
+      // Some feeds get the lies that fit every read.
+      const isOfFeed = read.topic === ReadTopic.Feed && feedRandom.chance(0.8);
       if (isOfFeed && falsifies) return harness.read(self, falsifies(read));
       answerOrLie(read, liar, tally);
     });
   }
 }
 
-/** Each stream of pushes has a lie of its own. Bare hints take many reads, which all have the same lie. */
+/** Each feed has a lie of its own. */
 function hintLiesOf(harness: Harness, self: ReplicaId, random: Random, tally: Tally) {
   const liar = new HintLiar(random, () => harness.feedKeysOf(self));
   const lies = Object.values(HINT_LIES);
-  const ofBareHints = oneOf(lies, random);
   return (read: ClientRead): ClientRead => {
-    const isPush = read.topic === ReadTopic.Push;
-    const lie = isPush ? oneOf(lies, random) : ofBareHints;
+    const lie = oneOf(lies, random);
     return liar.falsify(read, (real, knowledge) => {
-      if (real.length > 0) tally.fault(isPush ? "false push" : "read: false hints");
+      if (real.length > 0) tally.fault("false push");
       return lie(real, knowledge);
     });
   };

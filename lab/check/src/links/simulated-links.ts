@@ -1,7 +1,7 @@
 import type { Link, LinkSource } from "@destiny/client/links/link-pool";
 import type { LinkEvents, LinkUser } from "@destiny/client/links/link-user";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
-import { type ClientRead, staysOpen } from "@destiny/core/replica/base/read-source";
+import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import type { Replica } from "@destiny/core/replica/replica";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
 import { decodeClientMessage } from "@destiny/core/wire/clients/client-protocol";
@@ -10,7 +10,9 @@ import {
   decodeReadReply,
   encodeReadReply,
   isReadMessage,
+  type PushReply,
   type ReadMessage,
+  type ReadReply,
 } from "@destiny/core/wire/clients/client-reads";
 import { isStale, type Reply } from "@destiny/core/wire/clients/reply";
 import { decodeSignedHello, type Hello } from "@destiny/core/wire/clients/signed-hello";
@@ -129,15 +131,29 @@ export class SimulatedLinks implements LinkSource {
     const isServed = servers.serves(replica);
     if (!isServed && this.relay === undefined) return;
     const earlier = reads.get(id);
+    if (message.type === "feed") {
+      if (earlier === undefined || !isServed) return;
+      return servers.step(replica, (own) =>
+        own.reads.tellFeed(earlier.client, message.serial, message.message),
+      );
+    }
     reads.delete(id);
     if (earlier !== undefined && isServed) servers.step(replica, (own) => own.reads.cancel(earlier));
     if (message.type === "cancel") return;
-    const reply: ClientRead["reply"] = (outcome) => {
-      if (!staysOpen(message.topic, outcome)) reads.delete(id);
-      const copy = decodeReadReply(encodeReadReply({ client, id, outcome }));
+    const answer = (frame: ReadReply | PushReply): void => {
+      const copy = decodeReadReply(encodeReadReply(frame));
       this.#carry(link, () => copy && this.#links.has(link) && user.events.read?.(replica, copy));
     };
-    const sent = { client: identityOf(client), topic: message.topic, request: message.request, reply };
+    const sent: ClientRead = {
+      client: identityOf(client),
+      topic: message.topic,
+      request: message.request,
+      push: (push) => answer({ client, id, push }),
+      reply: (outcome) => {
+        reads.delete(id);
+        answer({ client, id, outcome });
+      },
+    };
     const read = this.intercept?.(sent, replica) ?? sent;
     reads.set(id, read);
     if (this.relay !== undefined) return this.relay(read, replica);

@@ -3,33 +3,31 @@ import * as changes from "@destiny/core/replica/state/events/change-questions";
 import * as events from "@destiny/core/replica/state/events/event-questions";
 import * as reads from "@destiny/core/wire/clients/client-reads";
 import * as live from "@destiny/core/wire/clients/live-messages";
-import * as pushes from "@destiny/core/wire/clients/push-messages";
+import * as previous from "@destiny/core/wire/clients/previous-feed-messages";
 import * as bundles from "@destiny/core/wire/clients/unanimous-reads";
-import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { canonical, lenient } from "../codecs.ts";
+import { canonical, decoder, lenient } from "../codecs.ts";
 import type { Parsers } from "../parser.ts";
 import { bytes, DIGEST, vector, vectorsIn } from "../samples.ts";
 
-/** Every push is authentic, as those of a lying replica are. */
-const mac: pushes.Mac = () => DIGEST;
-
-function readPush(input: Uint8Array): pushes.Push | null {
-  const parts = new Reader(input);
-  const question = parts.bytes(input.length);
-  const answer = parts.raw(parts.remaining);
-  return pushes.decodePush({ question, answer, certificate: Buffer.from(DIGEST) }, 0, mac);
+function readPush(input: Uint8Array): live.CountedPush | null {
+  const reply = reads.decodeReadReply(input);
+  return reply !== null && "push" in reply ? live.decodePush(reply.push) : null;
 }
 
-function writePush(push: pushes.Push): Uint8Array {
-  const { question, answer } = pushes.encodePush(push, 0, mac);
-  return new Writer(256).bytes(question).raw(answer).finish();
+function writePush(push: live.CountedPush): Uint8Array {
+  return reads.encodeReadReply({ client: DIGEST, id: 1, push: live.encodePush(push, push.handled) });
 }
 
-const hint = { id: 1, digest: DIGEST };
+const hint = { id: 1, digest: DIGEST, seq: 9, entry: 1, sync: 2, patienceSeconds: 5 };
+const feedRequest = { publicKey: bytes(32), number: 5 };
 const expected = { caller: DIGEST, issuedAt: 1_800_000_000_000 };
-const pushRequest = { feed: DIGEST, publicKey: bytes(32), received: 5, wantsOutcomes: true };
+const feedChanges: live.FeedChange[] = [
+  { type: "add", id: 1, sync: 1, operations: [bytes(5), bytes(3)], held: [DIGEST] },
+  { type: "sync", id: 1, sync: 2 },
+  { type: "remove", id: 1 },
+];
 const filter = { key: bytes(2), isPrefix: true };
 const event = { type: "bid", key: bytes(2), data: bytes(3) };
 
@@ -52,15 +50,28 @@ export const PARSERS: Parsers = {
     vectorsIn("wire/vectors/bundle-answers.json"),
   ),
   "feed request": canonical(live.decodeFeedRequest, live.encodeFeedRequest, [
-    { feed: DIGEST, answered: 2, changes: [{ id: 1, operation: bytes(5) }], waitsLong: true },
+    feedRequest,
+    { ...feedRequest, expected },
   ]),
-  hints: canonical(live.decodeHints, live.encodeHints, [[hint, hint]]),
-  "push request": lenient(pushes.decodePushRequest, pushes.encodePushRequest, [
-    pushRequest,
-    { ...pushRequest, expected },
+  "feed offer": canonical(live.decodeOffer, live.encodeOffer, [
+    { publicKey: bytes(32), signature: bytes(64), serial: 3, isCrowded: true },
+  ]),
+  "feed message": canonical(live.decodeFeedMessage, live.encodeFeedMessage, [
+    { received: 4, carriesOutcomes: true, changes: feedChanges },
   ]),
   push: lenient(readPush, writePush, [
-    { isCrowded: true, hints: [{ ...hint, seq: 9, entry: 1, patienceSeconds: 5, outcome: bytes(4) }] },
+    {
+      handled: 2,
+      isCrowded: true,
+      barrier: [7],
+      hints: [{ ...hint, pieces: [{ index: 1, bytes: bytes(4) }] }],
+    },
+  ]),
+  "feed request of 0.9.0": decoder(previous.decodeLiveRequest, [
+    new Writer().digest(DIGEST).u48(1).u48(1).bytes(bytes(5)).finish(),
+  ]),
+  "push request of 0.9.0": decoder(previous.decodePushRequest, [
+    new Writer().digest(DIGEST).raw(bytes(32)).u48(5).u8(1).finish(),
   ]),
   "event request": canonical(events.decodeEventRequest, events.encodeEventRequest, [
     vector("event-answers", "request"),

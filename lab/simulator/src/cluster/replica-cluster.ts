@@ -6,7 +6,7 @@ import { STATUS_TIMER } from "@destiny/core/replica/base/root-timers";
 import { Replica, type ReplicaOptions } from "@destiny/core/replica/replica";
 import { defaultCoordinatorOf } from "@destiny/core/replica/state/clients/client-table";
 import type { Service } from "@destiny/core/service/interface/service";
-import type { KeyAgreement } from "@destiny/core/wire/clients/push-messages";
+import type { KeyAgreement } from "@destiny/core/wire/clients/feed-keys";
 import { keyAgreementOf } from "@destiny/crypto/agreement/key-agreement";
 import { valueHash } from "../trust/value-hash.ts";
 import { SimulatedCluster } from "./simulated-cluster.ts";

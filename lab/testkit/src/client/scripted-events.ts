@@ -155,7 +155,7 @@ export class ScriptedEvents {
     const request = decodeReadMessage(frame);
     for (const each of this.waiting)
       if (each.user === user && each.request.id === request.id) this.waiting.delete(each);
-    if (request.type === "cancel") return;
+    if (request.type !== "read") return;
     const waiting = { replica, user, request };
     this.asked.push(replica);
     this.waiting.add(waiting);

@@ -65,6 +65,7 @@ export class ScriptedMachine {
           isSigned: async () => true,
           open: (read) => void this.reads.push(read),
           cancel: () => undefined,
+          tellFeed: () => undefined,
         },
       },
       port,

@@ -1,23 +1,18 @@
 import type { Effect } from "@destiny/core/effects/effects";
-import { present } from "@destiny/core/kernel/invariant";
+import { invariant, present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
-import { ReadTopic } from "@destiny/core/replica/base/read-source";
 import { OperationRunner } from "@destiny/core/replica/execution/operation-runner";
 import { LiveFeeds } from "@destiny/core/replica/reads/live/live-feeds";
 import { SharedResults } from "@destiny/core/replica/reads/live/shared-results";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
 import { encodeJson, type Json } from "@destiny/core/service/values/canonical-json";
-import type { CertifiedRead } from "@destiny/core/wire/clients/client-reads";
-import { encodeFeedRequest } from "@destiny/core/wire/clients/live-messages";
-import { decodePush, encodePushRequest, weightOf } from "@destiny/core/wire/clients/push-messages";
 import { decodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import { openFeed } from "./open-feed.ts";
 import { keyOf, request, Stage } from "../time/stage.ts";
 
-const FEED = "f".repeat(32);
-const PUBLIC_KEY = new Uint8Array(32);
 /** Far more ticks than the budgets for live queries need for a few small queries. */
 const TICKS_MAX = 100;
 
@@ -33,7 +28,6 @@ export class ReadingReplica {
   readonly #results: SharedResults;
   readonly #feeds: LiveFeeds;
   readonly #effects: Effect[] = [];
-  readonly #acknowledgements: (() => void)[] = [];
 
   /** With `after`, the replica continues the state of that one. */
   constructor(service: Service, after?: ReadingReplica) {
@@ -49,12 +43,10 @@ export class ReadingReplica {
     this.#feeds = new LiveFeeds({
       results: this.#results,
       hash: digestOf,
-      keyAgreement: { publicKey: PUBLIC_KEY, macWith: () => digestOf },
-      jobs: { certify() {} },
+      barriers: { polls: undefined, drawSecret: () => 0 },
       port: { setTimer() {} },
       outbox: { push: (effect) => void this.#effects.push(effect) },
       readerOf: (key) => runner.callerOf(key),
-      actsAs: () => true,
       isServing: () => true,
       position: () => ({ seq: this.stage.seq, entry: 0 }),
       slots: () => ({ first: this.stage.seq, last: this.stage.seq }),
@@ -90,24 +82,10 @@ export class ReadingReplica {
   /** Opens a feed. The returned list has the last pushed outcome of each query. */
   watch(client: string, queries: readonly Call[]): readonly string[] {
     const shown = queries.map(() => "nothing yet");
-    let received = 0;
-    const send = (topic: number, bytes: Uint8Array, reply: typeof onPush = () => undefined): void =>
-      this.#feeds.open({ client: keyOf(client), topic, request: bytes, reply });
-    const pushRequest = (): Uint8Array =>
-      encodePushRequest({ feed: FEED, publicKey: PUBLIC_KEY, received, wantsOutcomes: true });
-    const onPush = (push: CertifiedRead | number): void => {
-      if (typeof push === "number") throw new Error(`the feed has ended with the refusal ${push}`);
-      // A first hint has no outcome, which a client then reads.
-      for (const { id, outcome } of present(decodePush(push, received, digestOf), "a valid push").hints)
-        shown[id] =
-          outcome.length > 0 ? textOf(decodeOutcome(outcome)) : this.#read(client, queries[id] as Call);
-      received += weightOf(push);
-      this.#acknowledgements.push(() => send(ReadTopic.Push, pushRequest()));
-    };
-    const changes = queries.map((query, id) => ({ id, operation: queryOf(query) }));
-    send(ReadTopic.Live, encodeFeedRequest({ feed: FEED, answered: 0, changes: [] }));
-    send(ReadTopic.Push, pushRequest(), onPush);
-    send(ReadTopic.Live, encodeFeedRequest({ feed: FEED, answered: 1, changes }));
+    const { refusals } = openFeed(this.#feeds, keyOf(client), queries.map(queryOf), ({ id, pieces }) => {
+      for (const { bytes } of pieces) shown[id] = textOf(decodeOutcome(bytes));
+    });
+    invariant(refusals.length === 0, "the replica takes the queries");
     return shown;
   }
 
@@ -120,7 +98,6 @@ export class ReadingReplica {
       this.#feeds.proceed();
       if (hasAllResults && this.#effects.length === 0) return;
       for (const effect of this.#effects.splice(0)) if (effect.type === "answer") effect.deliver();
-      for (const acknowledge of this.#acknowledgements.splice(0)) acknowledge();
     }
   }
 

@@ -23,7 +23,6 @@ import { Replica } from "@destiny/core/replica/replica";
 import { LateProofs } from "@destiny/core/replica/replies/late-proofs";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { SESSION_BYTES, USER_PREFIX } from "@destiny/core/wire/clients/client-id";
-import { encodeFeedRequest } from "@destiny/core/wire/clients/live-messages";
 import { encodeBundle } from "@destiny/core/wire/clients/unanimous-reads";
 import { userIdOf } from "@destiny/core/wire/clients/user-id";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
@@ -32,6 +31,7 @@ import { Status } from "@destiny/core/wire/peers/progress";
 import { digestOf as hash } from "@destiny/crypto/hash/sha256";
 import { ReassignmentRouting } from "@destiny/protocols/shared/reassignment-routing";
 import { expect, test, vi } from "vitest";
+import { openFeed } from "../shared-results/open-feed.ts";
 import { keyOf, request } from "../time/stage.ts";
 
 /** A certified key is named `organisation/user/device`. */
@@ -161,16 +161,21 @@ function liveQueries(count: number, bytes: number) {
     position: () => ({ seq: 0, entry: 0 }),
     slots: () => ({ first: 0, last: 0 }),
   };
-  const feeds = new LiveFeeds({ ...state, results, readerOf, port, hash, callerOf } as never);
+  const feeds = new LiveFeeds({
+    ...state,
+    results,
+    readerOf,
+    port,
+    hash,
+    callerOf,
+    barriers: {},
+    outbox: [],
+  } as never);
   let subscribers = 0;
   const subscribe: Take = (key) => {
     subscribers += 1;
     const operation = Uint8Array.from({ length: bytes }, (_, at) => subscribers >> (8 * at));
-    const queries = Array.from({ length: count }, (_, id) => ({ id, operation }));
-    const requests = [[], queries].map((changes) =>
-      encodeFeedRequest({ feed: keyOf(""), answered: 0, changes }),
-    );
-    return requests.every((each) => isTaken((read) => feeds.open(read), key, each));
+    return openFeed(feeds, key, Array(count).fill(operation)).refusals.length === 0;
   };
   return { feeds, ran, subscribe, run: (key: string) => subscribe(key) && ran.includes(key) };
 }
@@ -326,7 +331,7 @@ test("a replica counts requests, turns, reads and live queries for the users in 
   // A replica opens feeds only while a quorum confirms it.
   for (const peer of [1, 2])
     replica.receive(peer, ROOT, new Status({ executed: 0, stable: 0, decided: [], views: [] }));
-  const queries = [0, 1, 2, 3].map((id) => ({ id, operation: new Uint8Array(4_096 - 512) }));
-  const feeds = [[], queries].map((changes) => encodeFeedRequest({ feed: keyOf(""), answered: 0, changes }));
-  expect(feeds.map((each) => taken(ReadTopic.Live, each))).toEqual([1_030, 991]);
+  const queries = Array(4).fill(new Uint8Array(4_096 - 512));
+  const opened = keys.filter((key) => openFeed(replica.reads.live, key, queries).refusals.length === 0);
+  expect(opened).toHaveLength(992);
 });

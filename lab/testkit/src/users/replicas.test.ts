@@ -11,7 +11,6 @@ import {
 import { restrictHistory } from "@destiny/core/replica/state/events/restricted-reads";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
 import { type CertifiedRead, ReadRefusal } from "@destiny/core/wire/clients/client-reads";
-import { encodeFeedRequest } from "@destiny/core/wire/clients/live-messages";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import { Request } from "@destiny/core/wire/clients/request";
 import { userIdOf } from "@destiny/core/wire/clients/user-id";
@@ -22,6 +21,7 @@ import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { loadedProtocol } from "@destiny/protocols/catalogue";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { openFeed } from "../shared-results/open-feed.ts";
 import { Simulation } from "../simulation.ts";
 import { keyOf } from "../time/stage.ts";
 import { ANN, BOB, certify, PHONE, policyOf, RIVAL, START, sessionOf } from "./certificates.ts";
@@ -67,6 +67,13 @@ function open(type: "list" | "anyone" = "list") {
     );
     return outcomes;
   };
+  const watch = (name: string): readonly number[] => {
+    let refusals: readonly number[] = [];
+    act(1, ({ reads }) => {
+      refusals = openFeed(reads.live, keyOf(name), []).refusals;
+    });
+    return refusals;
+  };
   const events = (name: string, of = name) =>
     read(
       name,
@@ -78,7 +85,7 @@ function open(type: "list" | "anyone" = "list") {
   const isHeld = ({ client, timestamp }: Request) =>
     (submit.mock.contexts as RequestHandler[]).some((handler) => handler.held(client, timestamp));
   register(ANN);
-  return { cluster, world, act, send, register, read, events, isHeld };
+  return { cluster, world, act, send, register, read, watch, events, isHeld };
 }
 
 test("private events reach all keys of their user or organisation, and nobody else", () => {
@@ -126,20 +133,16 @@ test("a user does not read an open history", () => {
 test.each(["list", "anyone"] as const)(
   "a live feed outlasts a renewal, and ends with a change of roles or a revocation: %s",
   (type) => {
-    const { send, register, read } = open(type);
-    const wait = (answered: number) =>
-      read(ANN, ReadTopic.Live, encodeFeedRequest({ feed: keyOf("feed"), answered, changes: [] }));
-    wait(0);
-    const first = wait(1);
+    const { send, register, watch } = open(type);
+    const first = watch(ANN);
     register(ANN, { issuedAt: START + 1 });
     expect(first).toEqual([]);
     register(ANN, { issuedAt: START + 2, roles: [] });
     expect(first).toEqual([ReadRefusal.Unavailable]);
-    wait(0);
-    const second = wait(1);
+    const second = watch(ANN);
     expect(second).toEqual([]);
     send(sessionOf("acme"), REVOKE);
-    expect([...second, ...wait(0)]).toEqual([ReadRefusal.Unavailable, ReadRefusal.Forbidden]);
+    expect([...second, ...watch(ANN)]).toEqual([ReadRefusal.Unavailable, ReadRefusal.Forbidden]);
   },
 );
 

@@ -1,6 +1,6 @@
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Notice } from "@destiny/core/wire/clients/client-link";
-import type { ReadReply } from "@destiny/core/wire/clients/client-reads";
+import type { PushReply, ReadReply } from "@destiny/core/wire/clients/client-reads";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { Channel } from "@destiny/core/wire/clients/signed-hello";
 import type { MaybePromise } from "@destiny/system/time/maybe-promise";
@@ -18,8 +18,8 @@ export interface LinkEvents {
   message(replica: ReplicaId, reply: Reply): void;
   /** The replica reported its load and this client's latest timestamp. */
   notice(replica: ReplicaId, notice: Notice): void;
-  /** The replica answered a certified read. Only clients that make such reads need this method. */
-  read?(replica: ReplicaId, reply: ReadReply): void;
+  /** The replica answered a read, or pushed on a feed. Only clients that make such reads need this method. */
+  read?(replica: ReplicaId, reply: ReadReply | PushReply): void;
   /** Whether nothing waits for the link, which then dials after others. If absent, something always waits. */
   isIdle?(replica: ReplicaId): boolean;
 }

@@ -1,250 +1,249 @@
-import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
+import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { CertifiedRead } from "@destiny/core/wire/clients/client-reads";
-import type { ExpectedCaller } from "@destiny/core/wire/clients/expected-caller";
+import { type PushFrame, ReadRefusal } from "@destiny/core/wire/clients/client-reads";
+import { MessageChain } from "@destiny/core/wire/clients/feed-keys";
 import {
-  CHANGE_HEADER_BYTES,
-  decodeHints,
-  encodeFeedRequest,
+  decodeOffer,
+  decodePush,
+  encodeFeedMessage,
+  FEED_ITEMS_MAX,
   type FeedChange,
   type Hint,
-  LIVE_QUERY_BYTES_MAX,
-  LONG_WAIT,
-} from "@destiny/core/wire/clients/live-messages";
-import {
-  decodePush,
-  encodePushRequest,
-  type Mac,
   PUSH_WINDOW,
-  type PushedHint,
-  weightOf,
-} from "@destiny/core/wire/clients/push-messages";
+  QUERY_OPERATIONS_MAX,
+  sizeOfAll,
+} from "@destiny/core/wire/clients/live-messages";
+import { LIMITS } from "@destiny/core/wire/limits";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import type { Timing } from "@destiny/system/time/running-time";
-import type { Poll, ReadLinks } from "../reads/read-links.ts";
+import type { ReadLinks, SendOnFeed } from "../reads/read-links.ts";
+import type { Handshake } from "./feed-keys.ts";
+import { Piece } from "./piece.ts";
+import type { ReceivedHint } from "./query-hints.ts";
 
-/** A correct replica answers every request, and pushes again, within five seconds. */
+/** A correct replica answers a request for a feed, and pushes again, within five seconds. */
 const SILENCE_SECONDS = 8;
 /** With many feeds it does so after 16 seconds, or later under load, because its ticks then take longer. */
 const LONG_SILENCE_SECONDS = 45;
-/** The requests with changes that are under way together. */
-const ROUND_REQUESTS_MAX = 32;
+/** The barriers that the replica may have the client order after a message with syncs. */
+const BARRIERS_MAX = 2;
+/** An operation's length, and the digest of its outcome. */
+const OPERATION_HEADER_BYTES = 36;
 
-/** The client's side of a feed's agreed key, and the caller for whom the pushes must be. */
-export interface FeedKey {
-  readonly publicKey: Uint8Array;
-  readonly mac: Mac;
-  readonly expected: ExpectedCaller | undefined;
+/** What a feed needs of a live query. */
+export interface WatchedQuery {
+  readonly operations: readonly Uint8Array[];
+  /** The number of the sync under way, or 0. */
+  readonly sync: number;
+  /** For each operation, the outcome that the client has. */
+  readonly pieces: readonly Piece[];
 }
 
 interface HintFeedOptions {
   readonly replica: ReplicaId;
-  readonly name: Digest;
   readonly links: Pick<ReadLinks, "start">;
-  readonly timing: Timing;
-  /** Verifies the replica's offer of pushes. Null if there is no valid one. */
-  agree(offer: Uint8Array): FeedKey | null;
-  /** Whether this feed should carry the outcomes. */
-  wantsOutcomes(): boolean;
-  /** The queries with which the feed begins, once the replica has opened it. */
-  queries(): Iterable<FeedChange>;
-  onHint(hint: Hint | PushedHint): void;
-  /** The replica has refused a request, has not answered it, or a push is not its next. Hints may have been lost. */
-  onFailure(): void;
+  readonly timing: Pick<Timing, "atEndOfTurn">;
+  readonly handshake: Handshake;
+  /** The client's live queries, by id. */
+  readonly queries: ReadonlyMap<number, WatchedQuery>;
+  onOpen(): void;
+  onHint(id: number, hint: ReceivedHint): void;
+  orderBarrier(numbers: readonly number[]): void;
+  /** The replica has ended the feed, is silent, or a push is not its next. Hints may have been lost. */
+  onFailure(reason: number): void;
 }
 
-/** A request that waits for an answer, or for a further one. */
-interface OpenRequest {
-  silentSeconds: number;
-  waitsLong: boolean;
-  cancel(): void;
+/** What the replica knows of a query. */
+interface Registered {
+  sync: number;
+  /** Only on a feed that carries outcomes: those which the replica knows the client to have. They are not verified. */
+  pieces: readonly Piece[] | undefined;
+}
+
+interface Channel {
+  readonly isVerified: boolean;
+  readonly own: MessageChain;
+  readonly pushes: MessageChain;
+  send(message: Uint8Array): void;
 }
 
 /** Keeps a connection's live queries registered at one replica, and receives that replica's hints. */
 export class HintFeed {
+  /** Whether the replica says that it has many feeds. */
+  isCrowded = false;
   readonly #options: HintFeedOptions;
-  readonly #unsent = new Map<number, FeedChange>();
-  readonly #requests = new Set<OpenRequest>();
-  #key: FeedKey | null = null;
-  #answered = 0;
-  /** The weight of the pushes that have arrived, and of those that the replica has been told of. */
-  #received = 0;
-  #acknowledged = 0;
-  #wantsOutcomes = false;
-  /** The seconds until the replica has surely heard of the last change of `#wantsOutcomes`. */
-  #secondsToSettle = 0;
-  #isCrowded = false;
-  #isChanging = false;
+  readonly #cancel: () => void;
+  readonly #registered = new Map<number, Registered>();
+  /** The ids of the queries that may differ from what the replica knows. */
+  readonly #changed = new Set<number>();
+  #channel: Channel | undefined;
+  #carriesOutcomes = false;
+  #unacknowledged = { pushes: 0, bytes: 0 };
+  /** A push is a sign of life only if the replica has had this many messages. */
+  #awaitedMessages = 0;
+  #silentSeconds = 0;
+  #barriersLeft = 0;
+  #willSend = false;
   #isClosed = false;
 
   constructor(options: HintFeedOptions) {
+    const { replica, links, handshake, onFailure } = options;
     this.#options = options;
-    this.#wait();
+    this.#cancel = links.start({
+      replica,
+      topic: ReadTopic.Feed,
+      request: handshake.request,
+      done: (outcome) => onFailure(typeof outcome === "number" ? outcome : ReadRefusal.Unavailable),
+      onPush: (frame, send) => {
+        const isValid = this.#channel ? this.#onPush(frame, this.#channel) : this.#onOffer(frame, send);
+        if (!isValid) onFailure(ReadRefusal.Unavailable);
+      },
+    });
   }
 
   /** Whether the replica has opened the feed. */
   get isOpen(): boolean {
-    return this.#answered > 0;
+    return this.#channel !== undefined;
   }
 
-  /** Whether the replica says that it has many feeds. */
-  get isCrowded(): boolean {
-    return this.#isCrowded;
+  /** Whether the hints are the replica's word. Otherwise they can only cause reads. */
+  get isVerified(): boolean {
+    return this.#channel?.isVerified === true;
   }
 
-  /** Whether the hints are authenticated, and name their positions. */
-  get isPushing(): boolean {
-    return this.#key !== null;
-  }
-
-  /** Whether a correct replica would send the outcomes with its hints. */
   get carriesOutcomes(): boolean {
-    return this.#wantsOutcomes && this.#secondsToSettle <= 0;
+    return this.#carriesOutcomes;
   }
 
-  change(change: FeedChange): void {
+  get silentSeconds(): number {
+    return this.#silentSeconds;
+  }
+
+  /** Called when a query has come, has gone or has begun a sync. */
+  onChanged(id: number): void {
     if (!this.isOpen) return;
-    // The removal of a query that is still unsent cancels its addition.
-    if (!this.#unsent.delete(change.id)) this.#unsent.set(change.id, change);
-    if (this.#isChanging) return;
-    this.#isChanging = true;
-    this.#options.timing.atEndOfTurn(() => this.#sendRound());
+    this.#changed.add(id);
+    this.#sendSoon();
   }
 
-  /** Tells the replica if this feed should begin or cease to carry the outcomes. */
-  reviewRole(): void {
-    if (this.#key === null || this.#wantsOutcomes === this.#options.wantsOutcomes()) return;
-    this.#wantsOutcomes = !this.#wantsOutcomes;
-    this.#secondsToSettle = SILENCE_SECONDS / 2;
-    this.#acknowledge(this.#key);
+  /** Has the feed carry the outcomes from now on. */
+  carry(): void {
+    this.#carriesOutcomes = true;
+    for (const id of this.#options.queries.keys()) this.onChanged(id);
   }
 
   /** Called once a second. */
   tick(): void {
-    this.#secondsToSettle -= 1;
-    for (const request of this.#requests) {
-      request.silentSeconds += 1;
-      if (request.silentSeconds > (request.waitsLong ? LONG_SILENCE_SECONDS : SILENCE_SECONDS))
-        return this.#options.onFailure();
-    }
+    this.#silentSeconds += 1;
+    if (this.#silentSeconds > (this.isCrowded ? LONG_SILENCE_SECONDS : SILENCE_SECONDS))
+      this.#options.onFailure(ReadRefusal.Unavailable);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const { cancel } of this.#requests) cancel();
+    this.#cancel();
   }
 
-  #wait(): void {
-    this.#ask([], (hints, offer) => {
-      this.#answered += 1;
-      if (this.#answered === 1) this.#begin(offer);
-      for (const hint of hints) this.#options.onHint(hint);
-      if (this.#key === null) this.#wait();
-    });
-  }
-
-  #begin(offer: Uint8Array): void {
-    for (const query of this.#options.queries()) this.change(query);
-    const key = this.#options.agree(offer);
-    this.#key = key;
-    if (key === null) return;
-    this.#wantsOutcomes = this.#options.wantsOutcomes();
-    this.#start(ReadTopic.Push, this.#pushRequest(key), (outcome, request) => {
-      if (typeof outcome === "number") return this.#options.onFailure();
-      const push = unlessMalformed(() => decodePush(outcome, this.#received, key.mac));
-      if (push === null) return this.#options.onFailure();
-      this.#received += weightOf(outcome);
-      this.#isCrowded = push.isCrowded;
-      request.waitsLong = push.isCrowded;
-      request.silentSeconds = 0;
-      if (this.#received - this.#acknowledged >= this.#acknowledgedWeight) this.#acknowledge(key);
-      for (const hint of push.hints) this.#options.onHint(hint);
-    });
-  }
-
-  /** Between a quarter and half of the window, so that the watchers of one result acknowledge at different times. */
-  get #acknowledgedWeight(): number {
-    return (PUSH_WINDOW / 4) * (1 + this.#options.name.charCodeAt(0) / 256);
-  }
-
-  #acknowledge(key: FeedKey): void {
-    this.#start(ReadTopic.Push, this.#pushRequest(key), (_, { cancel }) => cancel());
-  }
-
-  #pushRequest({ publicKey, expected }: FeedKey): Uint8Array {
-    this.#acknowledged = this.#received;
-    return encodePushRequest({
-      feed: this.#options.name,
-      publicKey,
-      expected,
-      received: this.#received,
-      wantsOutcomes: this.#wantsOutcomes,
-    });
-  }
-
-  /** A round names each query once, so the replica may take its requests in any order. */
-  #sendRound(): void {
-    this.#isChanging = this.#unsent.size > 0;
-    let unanswered = 0;
-    const onAnswer = (): void => {
-      unanswered -= 1;
-      if (unanswered === 0) this.#sendRound();
+  #onOffer({ head }: PushFrame, send: SendOnFeed): boolean {
+    const offer = unlessMalformed(() => decodeOffer(head));
+    const key = offer && this.#options.handshake.accept(offer);
+    if (offer === null || key === null) return false;
+    this.#channel = {
+      isVerified: key.isVerified,
+      own: new MessageChain(key.mac, "client"),
+      pushes: new MessageChain(key.mac, "replica"),
+      send: (message) => send(offer.serial, message),
     };
-    for (; unanswered < ROUND_REQUESTS_MAX && this.#unsent.size > 0; unanswered += 1)
-      this.#ask(this.#takeChanges(), onAnswer);
+    this.isCrowded = offer.isCrowded;
+    this.#silentSeconds = 0;
+    for (const id of this.#options.queries.keys()) this.onChanged(id);
+    this.#options.onOpen();
+    return true;
+  }
+
+  #onPush({ head, bodies }: PushFrame, { pushes, own, isVerified }: Channel): boolean {
+    const verified = pushes.verify(head);
+    const push = verified && unlessMalformed(() => decodePush({ head: verified, bodies }));
+    if (push === null) return false;
+    this.isCrowded = push.isCrowded;
+    if (push.handled >= this.#awaitedMessages) {
+      this.#silentSeconds = 0;
+      this.#awaitedMessages = own.count;
+    }
+    this.#countPush(sizeOfAll(bodies));
+    if (push.barrier.length > 0 && this.#barriersLeft > 0) {
+      this.#barriersLeft -= 1;
+      this.#options.orderBarrier(push.barrier);
+    }
+    return push.hints.every((hint) => this.#onHint(hint, isVerified));
+  }
+
+  /** Returns false for outcomes that no correct replica sends. */
+  #onHint(hint: Hint, isVerified: boolean): boolean {
+    const registered = this.#registered.get(hint.id);
+    if (registered === undefined) return true;
+    if (registered.pieces !== undefined && hint.pieces.length > 0) {
+      const pieces = [...registered.pieces];
+      if (hint.pieces.some(({ index }) => index >= pieces.length)) return false;
+      for (const { index, bytes } of hint.pieces) pieces[index] = new Piece(bytes);
+      if (sizeOfAll(pieces.map(({ bytes }) => bytes)) > LIMITS.frameBytesMax) return false;
+      registered.pieces = pieces;
+    }
+    const newBytes = sizeOfAll(hint.pieces.map(({ bytes }) => bytes));
+    this.#options.onHint(hint.id, { ...hint, isVerified, pieces: registered.pieces, newBytes });
+    return true;
+  }
+
+  #countPush(bytes: number): void {
+    const sum = this.#unacknowledged;
+    sum.pushes += 1;
+    sum.bytes += bytes;
+    if (sum.pushes >= PUSH_WINDOW.pushes / 2 || sum.bytes >= PUSH_WINDOW.bytes / 2) this.#sendSoon();
+  }
+
+  #sendSoon(): void {
+    if (this.#willSend) return;
+    this.#willSend = true;
+    this.#options.timing.atEndOfTurn(() => {
+      this.#willSend = false;
+      if (this.#isClosed) return;
+      const { own, pushes, send } = this.#channel as Channel;
+      this.#unacknowledged = { pushes: 0, bytes: 0 };
+      const state = { received: pushes.count, carriesOutcomes: this.#carriesOutcomes };
+      do send(own.sign(encodeFeedMessage({ ...state, changes: this.#takeChanges() })));
+      while (this.#changed.size > 0);
+    });
   }
 
   #takeChanges(): FeedChange[] {
     const changes: FeedChange[] = [];
-    let room = CHANGE_HEADER_BYTES + LIVE_QUERY_BYTES_MAX;
-    for (const change of this.#unsent.values()) {
-      room -= CHANGE_HEADER_BYTES + change.operation.length;
-      if (room < 0) break;
-      changes.push(change);
-      this.#unsent.delete(change.id);
+    let bytes = 0;
+    for (const id of this.#changed) {
+      if (changes.length === FEED_ITEMS_MAX || bytes >= QUERY_OPERATIONS_MAX.bytes) break;
+      this.#changed.delete(id);
+      const change = this.#register(id);
+      if (change !== undefined) changes.push(change);
+      if (change?.type === "add")
+        bytes += sizeOfAll(change.operations) + OPERATION_HEADER_BYTES * change.operations.length;
     }
     return changes;
   }
 
-  /** Sends changes, or without any waits for hints. */
-  #ask(
-    changes: readonly FeedChange[],
-    onAnswer: (hints: readonly Hint[], offer: CertifiedRead["certificate"]) => void,
-  ): void {
-    const { name, onFailure } = this.#options;
-    const isWait = changes.length === 0;
-    const waitsLong = this.#isCrowded && isWait;
-    const bytes = encodeFeedRequest({ feed: name, answered: this.#answered, changes, waitsLong });
-    const done = (outcome: Parameters<Poll["done"]>[0], { cancel }: OpenRequest): void => {
-      cancel();
-      if (typeof outcome === "number") return onFailure();
-      if (isWait) this.#isCrowded = outcome.question[0] === LONG_WAIT;
-      const hints = unlessMalformed(() => decodeHints(outcome.answer));
-      if (hints === null) onFailure();
-      else onAnswer(hints, outcome.certificate);
-    };
-    this.#start(ReadTopic.Live, bytes, done, waitsLong);
-  }
-
-  #start(
-    topic: ReadTopic,
-    bytes: Uint8Array,
-    done: (outcome: Parameters<Poll["done"]>[0], request: OpenRequest) => void,
-    waitsLong = false,
-  ): void {
-    if (this.#isClosed) return;
-    const { replica, links } = this.#options;
-    const cancel = (): void => {
-      this.#requests.delete(request);
-      cancelPoll();
-    };
-    const request = { silentSeconds: 0, waitsLong, cancel };
-    const cancelPoll = links.start({
-      replica,
-      topic,
-      request: bytes,
-      done: (outcome) => done(outcome, request),
-    });
-    this.#requests.add(request);
+  /** The change that tells the replica of the query as it is now. */
+  #register(id: number): FeedChange | undefined {
+    const query = this.#options.queries.get(id);
+    if (query === undefined) return this.#registered.delete(id) ? { type: "remove", id } : undefined;
+    const known = this.#registered.get(id);
+    const sync = this.isVerified ? query.sync : 0;
+    if (sync > 0) this.#barriersLeft = BARRIERS_MAX;
+    if (known === undefined || (this.#carriesOutcomes && known.pieces === undefined)) {
+      const pieces = this.#carriesOutcomes ? query.pieces : undefined;
+      this.#registered.set(id, { sync, pieces });
+      const held = pieces?.map(({ digest }) => digest) ?? [];
+      return { type: "add", id, sync, operations: query.operations, held };
+    }
+    if (sync <= known.sync) return undefined;
+    known.sync = sync;
+    return { type: "sync", id, sync };
   }
 }

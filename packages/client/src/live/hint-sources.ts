@@ -1,10 +1,10 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import type { FeedChange, Hint } from "@destiny/core/wire/clients/live-messages";
-import type { PushedHint } from "@destiny/core/wire/clients/push-messages";
+import { ReadRefusal } from "@destiny/core/wire/clients/client-reads";
 import type { Client } from "../calls/client.ts";
 import type { Fault } from "../ranking/ranking.ts";
 import { FeedKeys } from "./feed-keys.ts";
-import { HintFeed } from "./hint-feed.ts";
+import { HintFeed, type WatchedQuery } from "./hint-feed.ts";
+import type { ReceivedHint } from "./query-hints.ts";
 
 /** While fewer than f + 1 replicas give hints, all queries are read at this interval. */
 const POLL_SECONDS = 5;
@@ -12,14 +12,23 @@ const POLL_SECONDS = 5;
 const CROWD_POLL_SECONDS = 15;
 /** A feed is replaced when this many reads were needed because it has not confirmed or carried an outcome. */
 const SUSPICIONS_MAX = 2;
+/** A feed that takes longer to open gets a substitute beside it. */
+const OPENING_SECONDS = 1;
 const NO_REPLICA = -1;
 
 /** What live queries need of a client. */
-export type LiveClient = Pick<Client, "reader" | "coordinator" | "ranking" | "timing" | "key" | "sources">;
+export type LiveClient = Pick<
+  Client,
+  "reader" | "coordinator" | "ranking" | "timing" | "line" | "key" | "sources" | "submit"
+> & { readonly calls: Pick<Client["calls"], "refusal"> };
 
 interface HintListener {
-  queries(): Iterable<FeedChange>;
-  onHint(replica: ReplicaId, hint: Hint | PushedHint): void;
+  /** By id. */
+  readonly queries: ReadonlyMap<number, WatchedQuery>;
+  onHint(replica: ReplicaId, id: number, hint: ReceivedHint): void;
+  orderBarrier(numbers: readonly number[]): void;
+  /** A feed has opened or failed. */
+  onFeedsChanged(): void;
   /** The replica's hints no longer count. */
   onLeft(replica: ReplicaId): void;
 }
@@ -37,6 +46,8 @@ export class HintSources {
   readonly #keys: FeedKeys;
   /** Outlasts a feed, because a replica can end its feed at will. */
   readonly #suspicions = new Map<ReplicaId, number>();
+  /** Why each replica's last feed has failed, until its next one opens. */
+  readonly #failures = new Map<ReplicaId, "unreachable" | "unavailable" | "refused">();
   /** Whether f + 1 replicas had many feeds when this client last had enough. */
   #isInCrowd = false;
 
@@ -51,15 +62,27 @@ export class HintSources {
     return [...this.#feeds.values()].filter(({ isOpen }) => isOpen).length >= this.#needed;
   }
 
-  /** The interval at which queries are read while feeds are missing. */
+  /** Whether no sync can succeed soon, although a read may succeed or tell the reason. */
+  get cannotSync(): boolean {
+    if (this.areEnough) return this.#verified.length < this.#needed;
+    return this.#countFailures("refused") >= this.#needed || this.#client.calls.refusal !== undefined;
+  }
+
+  /** Whether the client reaches no replica at all. */
+  get isCutOff(): boolean {
+    return this.#countFailures("unreachable") === this.#client.reader.cluster.faults.n;
+  }
+
+  /** The interval at which queries are read while feeds are missing, and the longest wait for a sync. */
   get pollSeconds(): number {
     if (!this.#isInCrowd) return POLL_SECONDS;
     const { client } = this.#client.reader.links;
     return CROWD_POLL_SECONDS * (1 + client.charCodeAt(client.length - 1) / 256);
   }
 
-  change(change: FeedChange): void {
-    for (const feed of this.#feeds.values()) feed.change(change);
+  /** Called when a query has come, has gone or has begun a sync. */
+  onChanged(id: number): void {
+    for (const feed of this.#feeds.values()) feed.onChanged(id);
   }
 
   /** Called once a second. */
@@ -68,11 +91,11 @@ export class HintSources {
     this.choose();
   }
 
-  /** Counts a read against the feeds that are at fault. That needs enough pushing feeds to agree at all. */
-  suspect(isAtFault: (replica: ReplicaId, carriesOutcomes: boolean) => boolean): void {
-    const pushing = [...this.#feeds].filter(([, feed]) => feed.isPushing);
-    if (pushing.length < this.#needed) return;
-    for (const [replica] of pushing.filter(([replica, feed]) => isAtFault(replica, feed.carriesOutcomes))) {
+  /** Counts a read against the feeds that are at fault. That needs enough verified feeds to agree at all. */
+  suspect(isAtFault: (replica: ReplicaId) => boolean): void {
+    const verified = this.#verified.map(([replica]) => replica);
+    if (verified.length < this.#needed) return;
+    for (const replica of verified.filter(isAtFault)) {
       const count = (this.#suspicions.get(replica) ?? 0) + 1;
       this.#suspicions.set(replica, count % SUSPICIONS_MAX);
       if (count === SUSPICIONS_MAX) this.replace(replica, "misled");
@@ -81,10 +104,13 @@ export class HintSources {
 
   /** Opens the missing feeds. A substitute stays until the feeds before it are open. */
   choose(): void {
-    if (this.areEnough) this.#isInCrowd = this.#shouldStay;
+    const crowded = [...this.#feeds.values()].filter(({ isCrowded }) => isCrowded);
+    if (this.areEnough) this.#isInCrowd = crowded.length >= this.#needed;
     if (!this.#shouldStay) this.#openFromCoordinator();
     this.#closeSpareLinks();
-    for (const feed of this.#feeds.values()) feed.reviewRole();
+    // A feed carries the outcomes until it ends, so that none travels twice.
+    const verified = this.#verified.map(([, feed]) => feed);
+    if (!verified.some(({ carriesOutcomes }) => carriesOutcomes)) verified[0]?.carry();
   }
 
   #openFromCoordinator(): void {
@@ -98,8 +124,9 @@ export class HintSources {
       if (!this.#feeds.has(replica) && this.#isAvoided(replica, "failed")) continue;
       if (open >= this.#needed) this.#leave(replica);
       else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
-      chosen += 1;
-      if (this.#feeds.get(replica)?.isOpen === true) open += 1;
+      const { isOpen = false, silentSeconds = 0 } = this.#feeds.get(replica) ?? {};
+      if (isOpen) open += 1;
+      if (isOpen || this.#isInCrowd || silentSeconds <= OPENING_SECONDS) chosen += 1;
     }
   }
 
@@ -114,6 +141,7 @@ export class HintSources {
   /** Closes all feeds. */
   close(): void {
     for (const replica of this.#feeds.keys()) this.#leave(replica);
+    this.#failures.clear();
   }
 
   #isAvoided(replica: ReplicaId, fault: Fault): boolean {
@@ -126,9 +154,12 @@ export class HintSources {
     return feeds.length === this.#needed && feeds.every(({ isOpen, isCrowded }) => isOpen && isCrowded);
   }
 
-  /** The oldest of the pushing feeds carries the outcomes. */
-  get #carrier(): ReplicaId | undefined {
-    return [...this.#feeds].find(([, feed]) => feed.isPushing)?.[0];
+  get #verified(): [ReplicaId, HintFeed][] {
+    return [...this.#feeds].filter(([, { isVerified }]) => isVerified);
+  }
+
+  #countFailures(cause: string): number {
+    return [...this.#failures.values()].filter((each) => each === cause).length;
   }
 
   get #needed(): number {
@@ -137,17 +168,26 @@ export class HintSources {
 
   #open(replica: ReplicaId): void {
     const { links, timing, cluster } = this.#client.reader;
-    const name = this.#keys.nextName();
+    const { queries, onHint, orderBarrier, onFeedsChanged } = this.#listener;
     const feed = new HintFeed({
       replica,
-      name,
       links,
       timing,
-      agree: (offer) => this.#keys.agree(offer, cluster, replica, name),
-      wantsOutcomes: () => this.#carrier === replica,
-      queries: () => this.#listener.queries(),
-      onHint: (hint) => this.#listener.onHint(replica, hint),
-      onFailure: () => this.replace(replica, "failed"),
+      handshake: this.#keys.begin(cluster, replica),
+      queries,
+      orderBarrier,
+      onHint: (id, hint) => onHint(replica, id, hint),
+      onOpen: () => {
+        this.#failures.delete(replica);
+        this.choose();
+        onFeedsChanged();
+      },
+      onFailure: (reason) => {
+        const outage = this.#client.reader.troubles.has(replica) ? "unreachable" : "unavailable";
+        this.#failures.set(replica, reason === ReadRefusal.Unavailable ? outage : "refused");
+        this.replace(replica, "failed");
+        onFeedsChanged();
+      },
     });
     this.#feeds.set(replica, feed);
   }

@@ -1,13 +1,15 @@
 import type { Outcome } from "@destiny/core/wire/clients/reply";
 import { ClosedError } from "../client-errors.ts";
-import type { Subscriber } from "./subscription.ts";
+import type { Subscriber } from "./audience.ts";
 
 const DONE = { done: true, value: undefined } as const;
 
+type News = { readonly outcomes: readonly Outcome[] } | { readonly error: unknown };
+
 interface LiveStreamOptions<T> {
   subscribe(subscriber: Subscriber): () => void;
-  /** Makes an item of an outcome. If it throws, the stream ends with that error. */
-  present(outcome: Outcome): T;
+  /** Makes an item of the outcomes. If it throws, the stream ends with that error. */
+  present(outcomes: readonly Outcome[]): T;
   /** Converts the error with which the stream ends. */
   readonly explain?: (error: unknown) => unknown;
   readonly signal?: AbortSignal | undefined;
@@ -21,7 +23,7 @@ export class LiveStream<T> implements AsyncIterableIterator<T> {
   readonly #options: LiveStreamOptions<T>;
   readonly #waiting: (() => void)[] = [];
   #unsubscribe: (() => void) | undefined;
-  #newest: { readonly outcome: Outcome } | { readonly error: unknown } | undefined;
+  #newest: News | undefined;
   #hasEnded = false;
 
   constructor(options: LiveStreamOptions<T>) {
@@ -42,7 +44,7 @@ export class LiveStream<T> implements AsyncIterableIterator<T> {
       this.#newest = undefined;
       if (newest === undefined) return DONE;
       if ("error" in newest) throw newest.error;
-      return { done: false, value: this.#options.present(newest.outcome) };
+      return { done: false, value: this.#options.present(newest.outcomes) };
     } catch (error) {
       this.#end();
       if (error instanceof ClosedError) return DONE;
@@ -58,12 +60,13 @@ export class LiveStream<T> implements AsyncIterableIterator<T> {
   #subscribe(): () => void {
     this.#options.signal?.addEventListener("abort", this.#end);
     return this.#options.subscribe({
-      next: (outcome) => this.#offer({ outcome }),
+      next: (outcomes) => this.#offer({ outcomes }),
+      onRefused: (error) => this.#offer({ error }),
       end: (error) => this.#offer({ error }),
     });
   }
 
-  #offer(newest?: { readonly outcome: Outcome } | { readonly error: unknown }): void {
+  #offer(newest?: News): void {
     this.#newest = newest;
     for (const wake of this.#waiting.splice(0)) wake();
   }

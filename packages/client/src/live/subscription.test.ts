@@ -1,56 +1,127 @@
 import { setImmediate as turn } from "node:timers/promises";
-import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
-import { encodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
-import { digestOf } from "@destiny/crypto/hash/sha256";
+import { encodeOutcome } from "@destiny/core/wire/clients/reply";
 import { expect, test } from "vitest";
+import { NotAdmittedError } from "../client-errors.ts";
+import type { Subscriber } from "./audience.ts";
+import type { ReadPieces } from "./live-reads.ts";
+import { NO_PIECE, Piece } from "./piece.ts";
 import { Subscription } from "./subscription.ts";
 
-const NONE = new Uint8Array(0);
 const FAR_AHEAD = 1e12;
-const outcomeOf = (value: number): Outcome => ({ ok: true, result: Uint8Array.of(value) });
-const bytesOf = (value: number): Uint8Array => encodeOutcome(outcomeOf(value));
+const pieceOf = (value: number): Piece =>
+  new Piece(encodeOutcome({ ok: true, result: Uint8Array.of(value) }));
 
 /** A subscription that shows 0 from slot 10, which the replicas 0 and 1 have confirmed. Replica 0 carries outcomes. */
 async function scene() {
-  const reads: ((answer: StateAnswer | undefined) => void)[] = [];
+  const reads: PromiseWithResolvers<ReadPieces | undefined>[] = [];
   const misled: number[] = [];
   const suspects: number[] = [];
-  const feeds = { areEnough: true };
-  const subscription = new Subscription(1, new Uint8Array(1), {
-    oneCorrect: () => 2,
-    hasFeeds: () => feeds.areEnough,
-    read: () => new Promise((resolve) => reads.push(resolve)),
-    onMisled: (replica) => misled.push(replica),
-    onUnconfirmed: (isAtFault) => suspects.push(...[0, 1].filter((each) => isAtFault(each, each === 0))),
-  });
-  const join = (): unknown[] => {
+  const feeds = {
+    areEnough: true,
+    cannotSync: false,
+    pollSeconds: 5,
+    onChanged() {},
+    replace: (replica: number) => void misled.push(replica),
+    suspect: (isAtFault: (replica: number) => boolean) => void suspects.push(...[0, 1].filter(isAtFault)),
+  };
+  const read = () => {
+    const answer = Promise.withResolvers<ReadPieces | undefined>();
+    reads.push(answer);
+    return answer.promise;
+  };
+  const host = { oneCorrect: () => 2, sources: feeds, reads: { read } };
+  const subscription = new Subscription(1, [new Uint8Array(1)], [NO_PIECE], host);
+  const join = async (more: Partial<Subscriber> = {}): Promise<unknown[]> => {
     const values: unknown[] = [];
-    subscription.add({ next: (outcome) => values.push(outcome.ok && outcome.result[0]), end() {} });
+    const next: Subscriber["next"] = ([outcome]) => values.push(outcome?.ok && outcome.result[0]);
+    subscription.audience.add({ next, end() {}, ...more });
+    subscription.settleSoon();
+    await turn();
     return values;
   };
   const answer = (value: number | undefined, seq = 10) => {
-    reads.shift()?.(value === undefined ? value : { outcome: outcomeOf(value), seq, entry: 0 });
-    return turn();
-  };
-  /** A hint without a pushed result. */
-  const hint = (replica: number, value: number) => {
-    subscription.onHint(replica, { id: 1, digest: digestOf(bytesOf(value)) });
+    reads.shift()?.resolve(value === undefined ? value : { pieces: [pieceOf(value)], seq, entry: 0 });
     return turn();
   };
   const push = (replica: number, value: number, seq: number, more = {}) => {
-    const outcome = replica === 0 ? bytesOf(value) : NONE;
-    const digest = digestOf(bytesOf(value));
-    subscription.onHint(replica, { id: 1, digest, seq, entry: 0, patienceSeconds: 0, outcome, ...more });
+    const piece = pieceOf(value);
+    const pieces = replica === 0 ? [piece] : undefined;
+    const usual = { entry: 0, sync: 1, patienceSeconds: 0, isVerified: true, newBytes: 0 };
+    subscription.onHint(replica, { ...usual, digest: piece.digest, seq, pieces, ...more });
     return turn();
   };
+  /** A hint on a feed whose key is not verified. */
+  const hint = (replica: number, value: number) => push(replica, value, FAR_AHEAD, { isVerified: false });
   const wait = (seconds: number): void => {
     for (let second = 0; second < seconds; second += 1) subscription.tick(false);
   };
-  const shown = join();
+  const shown = await join();
   for (const replica of [0, 1]) await push(replica, 0, 10);
-  await answer(0);
   return { subscription, feeds, reads, misled, suspects, shown, join, answer, hint, push, wait };
 }
+
+test("a later subscriber gets no outcome until f + 1 replicas have answered its sync, and needs no read", async () => {
+  const { shown, reads, join, push } = await scene();
+  const later = await join();
+  await push(0, 0, FAR_AHEAD, { sync: FAR_AHEAD });
+  await push(1, 0, 11);
+  expect(later).toEqual([]);
+  await push(1, 0, 11, { sync: 2 });
+  expect([shown, later, reads]).toEqual([[0], [0], []]);
+});
+
+test("a sync that has begun does not serve who comes later", async () => {
+  const { subscription, join, push } = await scene();
+  const second = await join();
+  const third = await join();
+  let hasCaughtUp = false;
+  void subscription.audience.catchUp().then(() => {
+    hasCaughtUp = true;
+  });
+  for (const replica of [0, 1]) await push(replica, 1, 11, { sync: 2 });
+  expect([second, third, hasCaughtUp, subscription.sync]).toEqual([[1], [], false, 3]);
+  for (const replica of [0, 1]) await push(replica, 1, 11, { sync: 3 });
+  expect([second, third, hasCaughtUp, subscription.sync]).toEqual([[1], [1], true, 0]);
+});
+
+test("a replica that does not answer a sync causes a read, and is suspected", async () => {
+  const { reads, suspects, join, answer, push, wait } = await scene();
+  const later = await join();
+  await push(0, 0, 10, { sync: 2 });
+  wait(2);
+  expect(reads).toEqual([]);
+  wait(1);
+  await answer(0);
+  expect([later, suspects]).toEqual([[0], [1]]);
+});
+
+test("a sync ends in a read although a faulty replica asks for endless patience", async () => {
+  const { reads, join, push, wait } = await scene();
+  await join();
+  await push(0, 0, 10, { sync: 2, patienceSeconds: 0xffff });
+  wait(5);
+  expect(reads).toHaveLength(1);
+});
+
+test("a refused key is shown once and tried ever more rarely, and the same outcome is shown again", async () => {
+  const { feeds, reads, join, push, wait } = await scene();
+  const refusals: unknown[] = [];
+  const shown = await join({ onRefused: (error) => refusals.push(error) });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { sync: 2 });
+  Object.assign(feeds, { areEnough: false, cannotSync: true });
+  await join();
+  const readAt: number[] = [];
+  for (let second = 0; second < 24; second += 1) {
+    if (reads.length > 0) readAt.push(second);
+    reads.shift()?.reject(new NotAdmittedError("", []));
+    await turn();
+    wait(1);
+  }
+  expect([readAt, refusals.length]).toEqual([[0, 1, 3, 7, 15, 23], 1]);
+  Object.assign(feeds, { areEnough: true, cannotSync: false });
+  for (const sync of [3, 99]) for (const replica of [0, 1]) await push(replica, 0, 10, { sync });
+  expect(shown).toEqual([0, 0]);
+});
 
 test("equal pushes of f + 1 replicas are shown without a read, also if their positions differ", async () => {
   const { shown, reads, push, wait } = await scene();
@@ -68,7 +139,7 @@ test("a replica that is ahead does not keep the results of one that lags from be
   expect(shown).toEqual([0, 2, 4]);
 });
 
-test("a push from before the read is not shown, whatever position a faulty replica names for it", async () => {
+test("a push from before the shown state is not shown, whatever position a faulty replica names for it", async () => {
   const { shown, push } = await scene();
   await push(0, 7, FAR_AHEAD);
   await push(1, 7, 9);
@@ -113,27 +184,29 @@ test("a position far ahead does not freeze a busy result at a feed that opens la
 });
 
 test("a change that follows an ordered read in the same entry is shown without another read", async () => {
-  const { shown, reads, join, answer, push, wait } = await scene();
-  join();
+  const { shown, reads, answer, hint, push, wait, subscription } = await scene();
+  await hint(2, 1);
+  subscription.hints.remove(2);
   for (const replica of [0, 1]) await push(replica, 1, 11);
   await answer(0, 11);
   wait(9);
   expect([shown, reads]).toEqual([[0, 1], []]);
 });
 
-test("hints without a position confirm nothing", async () => {
+test("hints that are not verified confirm nothing", async () => {
   const { shown, reads, hint, push } = await scene();
   await push(0, 1, 11);
   await hint(1, 1);
   expect([shown, reads.length]).toEqual([[0], 1]);
 });
 
-test.each([NONE, bytesOf(9)])(
-  "an outcome that its carrier withholds or forges is read at once",
-  async (outcome) => {
-    const { shown, suspects, answer, push } = await scene();
-    await push(0, 1, 11, { outcome });
+test.each([NO_PIECE, pieceOf(9)])(
+  "an outcome that its carrier withholds or forges is read",
+  async (piece) => {
+    const { shown, suspects, answer, push, wait } = await scene();
+    await push(0, 1, 11, { pieces: [piece] });
     await push(1, 1, 11);
+    wait(2);
     await answer(1, 11);
     expect([shown, suspects]).toEqual([[0, 1], [0]]);
   },
@@ -189,7 +262,8 @@ test("a result does not go back when a read ends after later pushes", async () =
 });
 
 test("a change during a read causes another read, and a failed read is repeated", async () => {
-  const { shown, answer, hint, wait } = await scene();
+  const { feeds, shown, answer, hint, wait } = await scene();
+  feeds.cannotSync = true;
   await hint(0, 1);
   await hint(1, 2);
   await answer(1);
@@ -208,10 +282,11 @@ test("a change back is noticed although the correct replica has seen no change",
   expect(shown).toEqual([0, 1, 0]);
 });
 
-test("a later subscriber gets no result from before it came", async () => {
-  const { shown, join, answer, hint } = await scene();
+test("a later subscriber gets no read from before it came", async () => {
+  const { feeds, shown, join, answer, hint } = await scene();
   await hint(0, 1);
-  const later = join();
+  const later = await join();
+  feeds.cannotSync = true;
   await answer(1);
   await answer(2);
   expect([shown, later]).toEqual([[0, 1, 2], [2]]);
@@ -239,23 +314,30 @@ test("a replica that ends its feed after each false hint is replaced too", async
   expect(misled).toEqual([0]);
 });
 
-test.each(["feeds", "answer"])(
-  "a result is stale after three seconds without %s, until a read confirms it",
-  async (lack) => {
-    const { subscription, feeds, reads, answer, hint, wait } = await scene();
-    const told: boolean[] = [];
-    subscription.add({ next() {}, end() {}, onStale: (isStale) => told.push(isStale) });
-    await answer(0);
-    wait(9);
-    if (lack === "feeds") feeds.areEnough = false;
-    else await hint(0, 1);
-    wait(2);
-    expect(told).toEqual([]);
-    wait(1);
-    feeds.areEnough = true;
-    wait(1);
-    expect([told, reads.length]).toEqual([[true], 1]);
-    await answer(0);
-    expect(told).toEqual([true, false]);
-  },
-);
+test("a result is stale after three seconds without feeds, until a sync confirms it", async () => {
+  const { subscription, feeds, reads, join, push, wait } = await scene();
+  const told: boolean[] = [];
+  await join({ onStale: (isStale) => told.push(isStale) });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { sync: 2 });
+  feeds.areEnough = false;
+  wait(2);
+  expect(told).toEqual([]);
+  wait(1);
+  feeds.areEnough = true;
+  wait(1);
+  for (const replica of [0, 1]) await push(replica, 0, 11, { sync: 2 });
+  expect([told, subscription.sync]).toEqual([[true], 3]);
+  for (const replica of [0, 1]) await push(replica, 0, 11, { sync: 3 });
+  expect([told, reads]).toEqual([[true, false], []]);
+});
+
+test("a result is stale after three seconds without the answer to a read", async () => {
+  const { join, answer, hint, push, wait } = await scene();
+  const told: boolean[] = [];
+  await join({ onStale: (isStale) => told.push(isStale) });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { sync: 2 });
+  await hint(0, 1);
+  wait(3);
+  await answer(0);
+  expect(told).toEqual([true, false]);
+});

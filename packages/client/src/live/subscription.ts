@@ -1,87 +1,77 @@
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
-import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
-import type { Hint } from "@destiny/core/wire/clients/live-messages";
-import type { PushedHint } from "@destiny/core/wire/clients/push-messages";
-import { decodeOutcome, encodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
-import { digestOf } from "@destiny/crypto/hash/sha256";
-import { QueryHints } from "./query-hints.ts";
+import { RefusalCode } from "@destiny/core/wire/clients/reply";
+import { OldClusterError, RefusedError } from "../client-errors.ts";
+import { UserRefusedError } from "../users/user-errors.ts";
+import { Audience } from "./audience.ts";
+import type { HintSources } from "./hint-sources.ts";
+import type { LiveReads, ReadPieces } from "./live-reads.ts";
+import { digestOfAll, type Piece } from "./piece.ts";
+import { QueryHints, type ReceivedHint } from "./query-hints.ts";
 
-/** A result is stale after so many seconds in which feeds were missing, or a read did not succeed. */
+/** A result is stale after so many seconds in which feeds were missing, or a sync or a read did not succeed. */
 const STALE_SECONDS = 3;
-
-/** Takes the outcomes of a live query. The methods must not throw. */
-export interface Subscriber {
-  /** Gets a verified outcome that differs from the one before, and is of a later state. */
-  next(outcome: Outcome): void;
-  /** The outcome may be out of date from now on, or is current again. */
-  onStale?(isStale: boolean): void;
-  /** The client has closed, or the cluster refuses its key. Nothing follows. */
-  end(error: unknown): void;
-}
+/** The pause after a failed read doubles from one second up to this. */
+const PAUSE_SECONDS_MAX = 8;
 
 /** What the subscriptions of a client share. */
 export interface SubscriptionHost {
   oneCorrect(): number;
-  /** Whether a correct replica would hint at a change. */
-  hasFeeds(): boolean;
-  /** Makes a linearizable read, unless it is no longer wanted at its turn. Gives undefined after a failure. */
-  read(operation: Uint8Array, isWanted: () => boolean): Promise<StateAnswer | undefined>;
-  /** The replica has caused too many reads without news. */
-  onMisled(replica: ReplicaId): void;
-  /** A new outcome needed a read, although pushes should have brought it. */
-  onUnconfirmed(isAtFault: (replica: ReplicaId, carriesOutcomes: boolean) => boolean): void;
+  readonly sources: Pick<
+    HintSources,
+    "areEnough" | "cannotSync" | "pollSeconds" | "onChanged" | "replace" | "suspect"
+  >;
+  readonly reads: Pick<LiveReads, "read">;
 }
 
-/** Takes the outcomes of one live query from pushes or from reads, and passes new ones to its subscribers. */
+/** Takes the outcomes of one live query from equal hints, or else from reads, and passes them to its audience. */
 export class Subscription {
   readonly id: number;
-  readonly operation: Uint8Array;
+  readonly operations: readonly Uint8Array[];
+  readonly audience: Audience = new Audience();
   readonly hints: QueryHints;
+  /** The shown outcomes. Before those, the ones that other subscriptions have for the same operations. */
+  pieces: readonly Piece[];
   readonly #host: SubscriptionHost;
-  readonly #subscribers = new Set<Subscriber>();
-  /** The subscribers without an outcome. They need a read that begins after they have come. */
-  readonly #newcomers = new Set<Subscriber>();
-  /** The subscribers that were told that the outcome is stale. */
-  readonly #warned = new Set<Subscriber>();
-  /** The replicas that do not push, and have sent a hint since the last read began. */
+  /** The replicas whose hints are not verified, and that have sent one since the last read began. */
   readonly #hinting = new Set<ReplicaId>();
   #shown: Digest = "";
-  /** Pushes wait during a read, because they have no order with it. */
+  /** Hints wait during a read, because they have no order with it. */
   #isReading = false;
   #willSettle = false;
   #secondsInDoubt = 0;
-  #hasFailed = false;
+  /** The seconds for which the sync under way has had enough feeds. */
+  #syncSeconds = 0;
+  #failedReads = 0;
+  #pauseSeconds = 0;
 
-  constructor(id: number, operation: Uint8Array, host: SubscriptionHost) {
+  constructor(
+    id: number,
+    operations: readonly Uint8Array[],
+    pieces: readonly Piece[],
+    host: SubscriptionHost,
+  ) {
     this.id = id;
-    this.operation = operation;
+    this.operations = operations;
+    this.pieces = pieces;
     this.#host = host;
     this.hints = new QueryHints(host.oneCorrect);
   }
 
-  get subscribers(): ReadonlySet<Subscriber> {
-    return this.#subscribers;
+  /** The number of the sync under way, or 0. */
+  get sync(): number {
+    return this.hints.sync;
   }
 
-  add(subscriber: Subscriber): void {
-    this.#subscribers.add(subscriber);
-    this.#newcomers.add(subscriber);
-    if (!this.#isReading) void this.#read();
-  }
-
-  /** Returns whether this was the last subscriber. The subscription is not used again then. */
-  remove(subscriber: Subscriber): boolean {
-    this.#warned.delete(subscriber);
-    this.#newcomers.delete(subscriber);
-    return this.#subscribers.delete(subscriber) && this.#subscribers.size === 0;
-  }
-
-  onHint(replica: ReplicaId, hint: Hint | PushedHint): void {
+  onHint(replica: ReplicaId, hint: ReceivedHint): void {
     this.hints.add(replica, hint);
-    if (!("seq" in hint)) this.#hinting.add(replica);
+    if (!hint.isVerified) this.#hinting.add(replica);
+    this.settleSoon();
+  }
+
+  /** Of the pushes that arrive together, only the newest is verified and shown. Demands share one sync. */
+  settleSoon(): void {
     if (this.#willSettle) return;
     this.#willSettle = true;
-    // Of the pushes that have arrived together, only the newest is verified and shown.
     queueMicrotask(() => {
       this.#willSettle = false;
       this.#settle();
@@ -90,81 +80,105 @@ export class Subscription {
 
   /** Called once a second. With `polls`, the query is read without a hint. */
   tick(polls: boolean): void {
-    const hasFeeds = this.#host.hasFeeds();
+    const { areEnough, pollSeconds } = this.#host.sources;
+    const isInDoubt = !areEnough || this.#isReading || this.audience.hasDemand;
     this.hints.tick();
-    this.#countDoubt(!hasFeeds || this.#hasFailed || this.#isReading);
-    if (this.#isReading) return;
-    const mayConfirm = hasFeeds && this.#warned.size > 0;
-    if (polls || mayConfirm || this.#hasFailed || this.hints.needsSlot) return void this.#read();
-    const replica = this.hints.overdue(this.#shown);
+    this.#secondsInDoubt = isInDoubt || this.#isStale ? this.#secondsInDoubt + 1 : 0;
+    if (this.#isStale) this.audience.setStale(true);
+    this.#syncSeconds = areEnough && this.sync > 0 ? this.#syncSeconds + 1 : 0;
+    this.#pauseSeconds -= 1;
+    if (!this.#mayRead) return;
+    if (polls || this.hints.needsSlot || this.#syncSeconds >= pollSeconds) return void this.#read();
+    // A barrier takes longer than a push, and much longer in a crowd.
+    const mayBeLate = this.sync === 0 || this.#syncSeconds > pollSeconds / 2;
+    const replica = mayBeLate ? this.hints.overdue(this.#shown) : undefined;
     if (replica !== undefined) void this.#read({ replica, isOverdue: true });
+    else if (this.#isStale || this.audience.hasDemand) this.#settle();
   }
 
-  /** Acts on the hints that have come. */
+  get #isStale(): boolean {
+    return this.#secondsInDoubt >= STALE_SECONDS;
+  }
+
+  get #mayRead(): boolean {
+    return !this.#isReading && this.#pauseSeconds <= 0 && !this.audience.isEmpty;
+  }
+
+  /** Acts on the hints that have come, and on the demands. */
   #settle(): void {
-    if (this.#isReading || this.#hasFailed || this.#subscribers.size === 0) return;
-    const replica = [...this.#hinting].find((each) => this.hints.differs(each, this.#shown));
-    if (replica !== undefined) return void this.#read({ replica, isOverdue: false });
-    if (this.#newcomers.size > 0) return void this.#read();
+    const { audience, hints } = this;
+    const { sources } = this.#host;
+    if (this.#isReading || audience.isEmpty) return;
+    const { sync } = hints;
+    const agreed = hints.takeAgreement(this.#shown, this.pieces);
+    if (agreed !== undefined) this.#show(agreed.digest, agreed.pieces, sync, sync > 0);
 
-    const { digest = this.#shown, outcomes } = this.hints.takeAgreement() ?? {};
-    if (outcomes === undefined || digest === this.#shown) return;
-    const bytes = [...outcomes.values()].find((each) => each.length > 0 && digestOf(each) === digest);
-    if (bytes !== undefined) return this.#show(digest, decodeOutcome(bytes), new Set());
-    void this.#read();
-    this.#host.onUnconfirmed((each, carriesOutcomes) => carriesOutcomes && outcomes.has(each));
-  }
-
-  #countDoubt(isInDoubt: boolean): void {
-    this.#secondsInDoubt = isInDoubt ? this.#secondsInDoubt + 1 : 0;
-    if (this.#secondsInDoubt < STALE_SECONDS) return;
-    for (const subscriber of this.#subscribers) {
-      if (subscriber.onStale === undefined || this.#warned.has(subscriber)) continue;
-      this.#warned.add(subscriber);
-      subscriber.onStale(true);
+    if (this.#isStale && sources.areEnough && !audience.hasDemand) audience.demand();
+    if (audience.hasDemand && hints.sync === 0) {
+      hints.beginSync(audience.begin());
+      this.#syncSeconds = 0;
+      sources.onChanged(this.id);
     }
+    if (!this.#mayRead) return;
+    const replica = [...this.#hinting].find((each) => hints.differs(each, this.#shown));
+    if (replica !== undefined) void this.#read({ replica, isOverdue: false });
+    else if (audience.hasDemand && (hints.needsSlot || sources.cannotSync)) void this.#read();
   }
 
-  #confirm(): void {
-    this.#secondsInDoubt = 0;
-    for (const subscriber of this.#warned) subscriber.onStale?.(false);
-    this.#warned.clear();
-  }
-
-  /** `cause` is the replica whose hint differs from the shown outcome. */
+  /** `cause` is the replica whose hint has led to the read. */
   async #read(cause?: { readonly replica: ReplicaId; readonly isOverdue: boolean }): Promise<void> {
-    const newcomers = new Set(this.#newcomers);
+    const { audience, hints } = this;
+    const { reads, sources } = this.#host;
+    const met = audience.begin();
     // A faulty replica could confirm a result as soon as it sees the read.
-    const witnesses = cause?.isOverdue === true ? this.hints.witnesses() : undefined;
+    const confirms = cause?.isOverdue === true ? hints.confirmations(this.#shown) : undefined;
+    const wasSyncing = this.sync > 0;
     this.#isReading = true;
     this.#hinting.clear();
-    const answer = await this.#host.read(this.operation, () => this.#subscribers.size > 0);
-    this.#hasFailed = answer === undefined;
-    if (answer !== undefined && this.#subscribers.size > 0) {
-      const digest = digestOf(encodeOutcome(answer.outcome));
-      if (digest === this.#shown) this.#onVainRead(cause?.replica);
-      else if (witnesses) this.#host.onUnconfirmed((replica) => witnesses.get(digest)?.has(replica) !== true);
-      this.hints.onRead(answer);
-      this.#show(digest, answer.outcome, newcomers);
-      if (this.#host.hasFeeds()) this.#confirm();
+    const answer: ReadPieces | undefined = await reads
+      .read(this.operations, () => !audience.isEmpty)
+      .catch((error) => void this.#onReadError(error));
+    if (answer === undefined) this.#onFailedRead();
+    else if (!audience.isEmpty) {
+      const digest = digestOfAll(answer.pieces);
+      const isVain = digest === this.#shown && !wasSyncing;
+      if (isVain && cause !== undefined && hints.blame(cause.replica))
+        sources.replace(cause.replica, "misled");
+      if (!isVain && confirms !== undefined) sources.suspect((replica) => !confirms(replica, digest));
+      hints.onRead(answer);
+      this.#show(digest, answer.pieces, met, true);
     }
     this.#isReading = false;
     this.#settle();
   }
 
-  #onVainRead(cause: ReplicaId | undefined): void {
-    if (cause !== undefined && this.hints.blame(cause)) this.#host.onMisled(cause);
+  #onReadError(error: unknown): void {
+    const isRemoved = error instanceof RefusedError && error.code === RefusalCode.NotAdmitted;
+    // A user's renewal goes on, so the outcomes are only stale.
+    const isLapsed = error instanceof UserRefusedError;
+    if (isRemoved || isLapsed || error instanceof OldClusterError) this.audience.refuse(error, isLapsed);
   }
 
-  /** Of the newcomers, only those that are `served` get the outcome. */
-  #show(digest: Digest, outcome: Outcome, served: ReadonlySet<Subscriber>): void {
+  /** The query is in doubt until a sync or a read succeeds. */
+  #onFailedRead(): void {
+    this.#pauseSeconds = Math.min(2 ** this.#failedReads, PAUSE_SECONDS_MAX);
+    this.#failedReads += 1;
+    this.audience.demand();
+  }
+
+  /** `isPresent` says that the outcomes come from a sync or a read, which has met the demands up to `met`. */
+  #show(digest: Digest, pieces: readonly Piece[], met: number, isPresent: boolean): void {
     const isNew = digest !== this.#shown;
-    this.#shown = digest;
     if (isNew) this.hints.onChanged();
-    for (const subscriber of this.#subscribers) {
-      if (!(this.#newcomers.has(subscriber) ? served.has(subscriber) : isNew)) continue;
-      this.#newcomers.delete(subscriber);
-      subscriber.next(outcome);
-    }
+    if (isNew) this.pieces = pieces;
+    this.#shown = digest;
+    const outcomes = this.pieces.map(({ outcome }) => outcome);
+    this.audience.show(outcomes, isNew, met);
+    if (!isPresent) return;
+    this.#failedReads = 0;
+    this.#pauseSeconds = 0;
+    if (!this.#host.sources.areEnough) return;
+    this.#secondsInDoubt = 0;
+    this.audience.setStale(false);
   }
 }

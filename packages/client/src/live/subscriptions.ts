@@ -1,33 +1,32 @@
-import type { StateAnswer } from "@destiny/core/replica/reads/gateway/state-queries";
-import { LIVE_QUERY_BYTES_MAX } from "@destiny/core/wire/clients/live-messages";
-import { OutcomeCode, RefusalCode } from "@destiny/core/wire/clients/reply";
+import { encodeRunBarrier } from "@destiny/core/replica/reads/unanimous/run-barrier";
+import {
+  LIVE_QUERY_BYTES_MAX,
+  QUERY_OPERATIONS_MAX,
+  sizeOfAll,
+} from "@destiny/core/wire/clients/live-messages";
 import { toHex } from "@destiny/core/wire/hex";
-import { ClosedError, RefusedError, SubscriptionLimitError } from "../client-errors.ts";
+import { SubscriptionLimitError } from "../client-errors.ts";
+import type { Subscriber } from "./audience.ts";
 import { HintSources, type LiveClient } from "./hint-sources.ts";
-import { type Subscriber, Subscription, type SubscriptionHost } from "./subscription.ts";
+import { type LiveRead, LiveReads } from "./live-reads.ts";
+import { NO_PIECE } from "./piece.ts";
+import { Subscription, type SubscriptionHost } from "./subscription.ts";
 
 /** The different live queries of one connection. */
 const SUBSCRIPTIONS_MAX = 10_000;
-/** Further reads wait here, so that they do not fill the queue of the connection's calls. */
-const READS_MAX = 512;
-const READ_DEADLINE_MILLIS = 10_000;
-
-/** Makes a verified, linearizable read. */
-export type LiveRead = (operation: Uint8Array, deadlineMillis: number) => Promise<StateAnswer>;
 
 /**
- * The live queries of one client (docs/design.md#live-queries). A query's first outcome comes from a read, and
- * later ones from equal pushes of f + 1 replicas. Without subscribers there is no link and no timer.
+ * The live queries of one client (docs/design.md#live-queries). Their outcomes come from equal pushes of f + 1
+ * replicas. Without subscribers there is no link and no timer.
  */
 export class Subscriptions {
   readonly #client: LiveClient;
-  readonly #read: LiveRead;
   readonly #sources: HintSources;
   readonly #host: SubscriptionHost;
-  readonly #byOperation = new Map<string, Subscription>();
+  readonly #byName = new Map<string, Subscription>();
   readonly #byId = new Map<number, Subscription>();
-  readonly #waitingReads: (() => void)[] = [];
-  #readCount = 0;
+  /** For each operation, the newest subscription that has it. A further one begins with its outcome. */
+  readonly #byOperation = new Map<string, { readonly subscription: Subscription; readonly index: number }>();
   #lastId = 0;
   #secondsWithoutHints = 0;
   #timer: { stop(): void } | undefined;
@@ -35,106 +34,128 @@ export class Subscriptions {
 
   constructor(client: LiveClient, read: LiveRead) {
     this.#client = client;
-    this.#read = read;
     this.#sources = new HintSources(client, {
-      queries: () => this.#byId.values(),
-      onHint: (replica, hint) => this.#byId.get(hint.id)?.onHint(replica, hint),
+      queries: this.#byId,
+      onHint: (replica, id, hint) => this.#byId.get(id)?.onHint(replica, hint),
       onLeft: (replica) => {
         for (const { hints } of this.#byId.values()) hints.remove(replica);
       },
+      onFeedsChanged: () => {
+        for (const subscription of this.#byId.values()) subscription.settleSoon();
+      },
+      // The replica asks another client if this fails.
+      orderBarrier: (numbers) => void client.submit(encodeRunBarrier(numbers)).catch(() => undefined),
     });
     this.#host = {
       oneCorrect: () => client.reader.cluster.faults.oneCorrect,
-      hasFeeds: () => this.#sources.areEnough,
-      read: (operation, isWanted) => this.#readInTurn(operation, isWanted),
-      onMisled: (replica) => this.#sources.replace(replica, "misled"),
-      onUnconfirmed: (isAtFault) => this.#sources.suspect(isAtFault),
+      sources: this.#sources,
+      reads: new LiveReads(read, client.line),
     };
   }
 
   /**
-   * Subscribes to a query, encoded by `encodeOperation`, and returns the function that ends the subscription.
-   * Throws {@link SubscriptionLimitError} or {@link ClosedError}.
+   * Subscribes to queries that are encoded by `encodeOperation` and run in one state. Returns the function that ends
+   * the subscription. Throws {@link SubscriptionLimitError}.
    */
-  subscribe(operation: Uint8Array, subscriber: Subscriber): () => void {
-    if (operation.length > LIVE_QUERY_BYTES_MAX)
-      throw new SubscriptionLimitError(
-        `a live query with its argument may have ${LIVE_QUERY_BYTES_MAX} bytes, and this one has ${operation.length}`,
-      );
-    const subscription = this.#byOperation.get(toHex(operation)) ?? this.#add(operation);
-    subscription.add(subscriber);
-    return () => this.#unsubscribe(subscription, subscriber);
+  subscribe(operations: readonly Uint8Array[], subscriber: Subscriber): () => void {
+    checkLimits(operations);
+    const names = operations.map((operation) => toHex(operation));
+    try {
+      if (this.#byId.size === 0) this.#attach();
+    } catch (closed) {
+      queueMicrotask(() => subscriber.end(closed));
+      return () => undefined;
+    }
+    const subscription = this.#byName.get(names.join()) ?? this.#add(operations, names);
+    subscription.audience.add(subscriber);
+    subscription.settleSoon();
+    return () => {
+      if (subscription.audience.remove(subscriber)) this.#remove(subscription);
+    };
   }
 
-  #add(operation: Uint8Array): Subscription {
+  /**
+   * Resolves when each subscriber has got the outcomes of a state that contains every write answered before. Rejects
+   * if the cluster refuses the client's key, or the client closes.
+   */
+  async catchUp(): Promise<void> {
+    const all = [...this.#byId.values()];
+    for (const subscription of all) subscription.settleSoon();
+    await Promise.all(all.map(({ audience }) => audience.catchUp()));
+  }
+
+  #add(operations: readonly Uint8Array[], names: readonly string[]): Subscription {
     if (this.#byId.size >= SUBSCRIPTIONS_MAX)
       throw new SubscriptionLimitError(`a connection may have ${SUBSCRIPTIONS_MAX} different live queries`);
-    if (this.#byId.size === 0) this.#start();
+    const known = names.map((name) => {
+      const { subscription, index = 0 } = this.#byOperation.get(name) ?? {};
+      return subscription?.pieces[index] ?? NO_PIECE;
+    });
     this.#lastId += 1;
-    const subscription = new Subscription(this.#lastId, operation, this.#host);
-    this.#byOperation.set(toHex(operation), subscription);
+    const subscription = new Subscription(this.#lastId, operations, known, this.#host);
+    for (const [index, name] of names.entries()) this.#byOperation.set(name, { subscription, index });
+    this.#byName.set(names.join(), subscription);
     this.#byId.set(subscription.id, subscription);
-    this.#sources.change(subscription);
+    this.#sources.onChanged(subscription.id);
     return subscription;
   }
 
-  #unsubscribe(subscription: Subscription, subscriber: Subscriber): void {
-    if (!subscription.remove(subscriber)) return;
-    const { id, operation } = subscription;
-    this.#byOperation.delete(toHex(operation));
-    this.#byId.delete(id);
-    if (this.#byId.size > 0) return this.#sources.change({ id, operation: new Uint8Array(0) });
+  #remove(subscription: Subscription): void {
+    const names = subscription.operations.map((operation) => toHex(operation));
+    for (const name of names)
+      if (this.#byOperation.get(name)?.subscription === subscription) this.#byOperation.delete(name);
+    this.#byName.delete(names.join());
+    this.#byId.delete(subscription.id);
+    if (this.#byId.size > 0) return this.#sources.onChanged(subscription.id);
     this.#sources.close();
     this.#timer?.stop();
     this.#detach?.();
   }
 
-  #start(): void {
+  /** Throws the error with which the client has closed. */
+  #attach(): void {
     this.#detach = this.#client.reader.attach({
       start: () => this.#sources.choose(),
       stop: () => this.#sources.close(),
       fail: (error) => this.#endAll(error),
     });
     this.#secondsWithoutHints = 0;
-    this.#tick();
+    this.#sources.choose();
+    this.#setTimer();
+  }
+
+  /** The line's clock stands while bytes arrive, so a result on its way makes no replica late. */
+  #setTimer(): void {
+    this.#timer = new this.#client.line.Countdown(1_000, () => this.#tick());
   }
 
   #tick(): void {
-    this.#timer = new this.#client.timing.Countdown(1_000, () => this.#tick());
-    if (!this.#sources.areEnough) this.#secondsWithoutHints += 1;
-    const polls = this.#secondsWithoutHints >= this.#sources.pollSeconds;
+    this.#setTimer();
+    const sources = this.#sources;
+    // Reads that waited for an outage to end would all arrive together, and take slots.
+    this.#secondsWithoutHints = sources.areEnough || sources.isCutOff ? 0 : this.#secondsWithoutHints + 1;
+    const polls = this.#secondsWithoutHints >= sources.pollSeconds;
     if (polls) this.#secondsWithoutHints = 0;
-    this.#sources.tick();
+    sources.tick();
     for (const subscription of this.#byId.values()) subscription.tick(polls);
   }
 
-  async #readInTurn(operation: Uint8Array, isWanted: () => boolean): Promise<StateAnswer | undefined> {
-    this.#readCount += 1;
-    if (this.#readCount > READS_MAX) await new Promise<void>((resolve) => this.#waitingReads.push(resolve));
-    try {
-      if (!isWanted()) return undefined;
-      const answer = await this.#read(operation, READ_DEADLINE_MILLIS);
-      return answer.outcome.ok || answer.outcome.code !== OutcomeCode.Overloaded ? answer : undefined;
-    } catch (error) {
-      if (isFinal(error)) queueMicrotask(() => this.#endAll(error));
-      return undefined;
-    } finally {
-      this.#readCount -= 1;
-      this.#waitingReads.shift()?.();
-    }
-  }
-
   #endAll(error: unknown): void {
-    const all = [...this.#byId.values()].flatMap((subscription) =>
-      [...subscription.subscribers].map((subscriber) => ({ subscription, subscriber })),
-    );
-    for (const { subscription, subscriber } of all) this.#unsubscribe(subscription, subscriber);
-    for (const { subscriber } of all) subscriber.end(error);
+    const all = [...this.#byId.values()];
+    for (const subscription of all) this.#remove(subscription);
+    for (const { audience } of all) audience.end(error);
   }
 }
 
-function isFinal(error: unknown): boolean {
-  return (
-    error instanceof ClosedError || (error instanceof RefusedError && error.code === RefusalCode.NotAdmitted)
-  );
+function checkLimits(operations: readonly Uint8Array[]): void {
+  const longest = operations.reduce((most, { length }) => Math.max(most, length), 0);
+  if (longest > LIVE_QUERY_BYTES_MAX)
+    throw new SubscriptionLimitError(
+      `a live query with its argument may have ${LIVE_QUERY_BYTES_MAX} bytes, and this one has ${longest}`,
+    );
+  const { count, bytes } = QUERY_OPERATIONS_MAX;
+  if (operations.length === 0 || operations.length > count || sizeOfAll(operations) > bytes)
+    throw new SubscriptionLimitError(
+      `a live list may have 1 to ${count} pages, whose arguments may have ${bytes} bytes together`,
+    );
 }

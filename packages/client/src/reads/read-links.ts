@@ -1,7 +1,11 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { staysOpen } from "@destiny/core/replica/base/read-source";
 import type { ClientId } from "@destiny/core/wire/clients/client-id";
-import { encodeReadMessage, ReadRefusal, type ReadReply } from "@destiny/core/wire/clients/client-reads";
+import {
+  encodeReadMessage,
+  type PushFrame,
+  ReadRefusal,
+  type ReadReply,
+} from "@destiny/core/wire/clients/client-reads";
 import { subjectOf } from "@destiny/core/wire/clients/read-messages";
 import { type Preamble, readRequestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -23,11 +27,15 @@ export interface Poll {
   readonly topic: number;
   readonly request: Uint8Array;
   /**
-   * Called asynchronously with the outcome: once, unless the poll is cancelled or the read `staysOpen`. The
-   * outcome is `Unavailable` if the link is down.
+   * Called asynchronously with the outcome: once, unless the poll is cancelled. The outcome is
+   * `Unavailable` if the link is down.
    */
   readonly done: (outcome: ReadReply["outcome"]) => void;
+  /** Only for a feed. Takes each push, and the function that sends a message on the feed. */
+  readonly onPush?: (frame: PushFrame, send: SendOnFeed) => void;
 }
+
+export type SendOnFeed = (serial: number, message: Uint8Array) => void;
 
 interface ReadLinkParts {
   readonly preamble: Preamble;
@@ -123,11 +131,14 @@ export class ReadLinks {
         if (userRefusalNamed(message) !== undefined) this.#key.user?.doubt();
         for (const [id] of pollsOf(replica)) this.#endPoll(id, refusalFor(message, this.#key));
       },
-      read: (replica, { id, outcome }) => {
+      read: (replica, reply) => {
+        const { client, id } = reply;
         const poll = this.#polls.get(id);
         if (poll?.replica !== replica) return;
-        if (staysOpen(poll.topic, outcome)) poll.done(outcome);
-        else this.#endPoll(id, outcome);
+        if (!("push" in reply)) return this.#endPoll(id, reply.outcome);
+        poll.onPush?.(reply.push, (serial, message) =>
+          this.#links.get(replica)?.send(encodeReadMessage({ type: "feed", client, id, serial, message })),
+        );
       },
       message: () => undefined,
       notice: () => undefined,

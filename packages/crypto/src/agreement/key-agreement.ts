@@ -1,5 +1,5 @@
 import { createHmac } from "node:crypto";
-import type { KeyAgreement } from "@destiny/core/wire/clients/push-messages";
+import type { KeyAgreement } from "@destiny/core/wire/clients/feed-keys";
 import { toDigest } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
 import { type X25519Key, x25519KeyOf } from "./x25519.ts";

@@ -7,7 +7,12 @@ import { TICKS_PER_MILLI } from "@destiny/client/session/requests/timestamps";
 import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { decodeNotice, type Notice } from "@destiny/core/wire/clients/client-link";
 import { decodeReplicaMessage } from "@destiny/core/wire/clients/client-protocol";
-import { decodeReadReply, ReadRefusal, type ReadReply } from "@destiny/core/wire/clients/client-reads";
+import {
+  decodeReadReply,
+  type PushReply,
+  ReadRefusal,
+  type ReadReply,
+} from "@destiny/core/wire/clients/client-reads";
 import {
   decodeBroken,
   HEARTBEAT_MILLIS,
@@ -208,8 +213,9 @@ export class GatewayLinks {
   }
 
   /** Drops the answer to a read while the client has yet to enter the gateway's epoch, whose replicas may differ. */
-  #unlessBehind({ epoch }: Gateway, read: ReadReply): ReadReply {
-    return epoch > (this.epochs?.epoch ?? epoch) ? { ...read, outcome: ReadRefusal.Unavailable } : read;
+  #unlessBehind({ epoch }: Gateway, read: ReadReply | PushReply): ReadReply | PushReply {
+    const { client, id } = read;
+    return epoch > (this.epochs?.epoch ?? epoch) ? { client, id, outcome: ReadRefusal.Unavailable } : read;
   }
 
   /**

@@ -22,7 +22,7 @@ export function liveHandles({ subscriptions, id }: Transport): (service: unknown
       const earlier = known.get(name)?.deref();
       if (earlier !== undefined) return earlier;
       const query = new SubscribedQuery(
-        (subscriber) => subscriptions.subscribe(operation, subscriber),
+        (subscriber) => subscriptions.subscribe([operation], subscriber),
         decode,
         (error) => withCallId(error, id, operation),
       );

@@ -1,5 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
-import type { Subscriber } from "@destiny/client/live/subscription";
+import type { Subscriber } from "@destiny/client/live/audience";
 import { expect, test } from "vitest";
 import { SubscribedQuery } from "./subscribed-query.ts";
 
@@ -12,7 +12,7 @@ test("a query keeps its result when one listener replaces another, and ends with
   const { subscribe, getSnapshot, getServerSnapshot } = new SubscribedQuery(add, ([value]) => value);
   const rendered = getServerSnapshot();
   const removeFirst = subscribe(() => {});
-  for (const subscriber of open) subscriber.next({ ok: true, result: Uint8Array.of(7) });
+  for (const subscriber of open) subscriber.next([{ ok: true, result: Uint8Array.of(7) }]);
   removeFirst();
   const removeSecond = subscribe(() => {});
   await turn();

@@ -1,6 +1,7 @@
 import { OperationFailedError, resultOf } from "@destiny/client/calls/operation-result";
 import { LiveStream } from "@destiny/client/live/live-stream";
-import type { Subscriber } from "@destiny/client/live/subscription";
+import type { Subscriber } from "@destiny/client/live/audience";
+import { present } from "@destiny/core/kernel/invariant";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { errorText } from "@destiny/core/kernel/thrown";
 import type { Outcome } from "@destiny/core/wire/clients/reply";
@@ -12,7 +13,7 @@ const LOADING = Object.freeze({ status: "loading" } as const);
 /** A {@link LiveQuery}. Making one has no effect, so a component may do that while it renders. */
 export class SubscribedQuery<T> implements LiveQuery<T> {
   readonly #open: (subscriber: Subscriber) => () => void;
-  readonly #present: (outcome: Outcome) => T;
+  readonly #present: (outcomes: readonly Outcome[]) => T;
   readonly #explain: typeof explain;
   readonly #listeners = new Set<() => void>();
   #snapshot: LiveSnapshot<T> = LOADING;
@@ -26,7 +27,7 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     this.#explain = (cause) =>
       cause instanceof OperationFailedError ? withId(explain(cause)) : explain(cause);
     this.#open = open;
-    this.#present = (outcome) => decode(resultOf(outcome));
+    this.#present = ([outcome]) => decode(resultOf(present(outcome, "an outcome")));
   }
 
   readonly getSnapshot: LiveQuery<T>["getSnapshot"] = () =>
@@ -71,8 +72,12 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     let latest: LiveSnapshot<T> = LOADING;
     let isStale = false;
     const show = (): void => this.#show(isStale ? { ...latest, isStale } : latest);
-    const next = (outcome: Outcome): void => {
-      latest = this.#snapshotOf(outcome);
+    const next = (outcomes: readonly Outcome[]): void => {
+      latest = this.#snapshotOf(outcomes);
+      show();
+    };
+    const onRefused = (error: unknown): void => {
+      latest = { status: "failed", error: explain(error) };
       show();
     };
     const onStale = (value: boolean): void => {
@@ -80,7 +85,7 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
       show();
     };
     try {
-      this.#close = this.#open({ next, onStale, end });
+      this.#close = this.#open({ next, onStale, onRefused, end });
     } catch (error) {
       end(error);
     }
@@ -93,9 +98,9 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     this.#snapshot = LOADING;
   }
 
-  #snapshotOf(outcome: Outcome): LiveSnapshot<T> {
+  #snapshotOf(outcomes: readonly Outcome[]): LiveSnapshot<T> {
     try {
-      return { status: "ready", value: this.#present(outcome) };
+      return { status: "ready", value: this.#present(outcomes) };
     } catch (error) {
       return { status: "failed", error: this.#explain(error) };
     }

@@ -1,7 +1,7 @@
 import type { Answer, Arguments } from "@destiny/core/service/calling/call-types";
 import type { DestinyError } from "../errors.ts";
 
-/** What a live query shows at one moment. If the service has refused the query, a result may follow. */
+/** What a live query shows at one moment. After a failure a result may follow, unless the connection has closed. */
 export type LiveSnapshot<T> = (
   | { readonly status: "loading"; readonly value?: undefined; readonly error?: undefined }
   | { readonly status: "ready"; readonly value: T; readonly error?: undefined }

@@ -7,6 +7,10 @@ import { callIn, refusalOfOperation } from "./call-refusals.ts";
 
 /** A live query that is held back for this long is told that the cluster cannot be reached. */
 const STALE_MILLIS = 3_000;
+/** The pause after a live query could not begin doubles between these. */
+const PAUSE_MILLIS = { first: 1_000, max: 8_000 } as const;
+
+type LiveQueries = NonNullable<Transport["subscriptions"]>;
 
 interface Settings {
   readonly timing: ConstructorParameters<typeof HeldCalls>[0];
@@ -21,6 +25,7 @@ export class CallGuard {
   readonly #transport: Transport;
   readonly #settings: Settings;
   readonly #held: HeldCalls;
+  readonly #starting = new Set<Promise<void>>();
   #known: { readonly epoch: number | undefined; readonly checks: ServiceChecks } | undefined;
   #isReading = false;
 
@@ -44,38 +49,58 @@ export class CallGuard {
     });
   };
 
-  /** As `Transport.subscriptions`. A live query waits while the cluster cannot be reached, and is stale then. */
-  readonly subscribe: NonNullable<Transport["subscriptions"]>["subscribe"] = (operation, subscriber) => {
-    let end: (() => void) | undefined;
+  /**
+   * As `Transport.subscriptions`. A live query waits while the cluster cannot be reached, and is stale then. One that
+   * cannot begin for another reason says so, and tries again.
+   */
+  readonly subscribe: LiveQueries["subscribe"] = (operations, subscriber) => {
+    const { timing, timeoutMillis } = this.#settings;
+    let stop: (() => void) | undefined;
     let isEnded = false;
     let isStale = false;
-    const late = new this.#settings.timing.Countdown(STALE_MILLIS, () => {
+    let pauseMillis: number = PAUSE_MILLIS.first;
+    const late = new timing.Countdown(STALE_MILLIS, () => {
       isStale = true;
       subscriber.onStale?.(true);
     });
     const begin = async (): Promise<void> => {
-      const check = this.#checkOf(operation);
-      await this.#held.run({ deadlineMillis: this.#settings.timeoutMillis }, async () => {
-        check();
+      const checks = operations.map((operation) => this.#checkOf(operation));
+      await this.#held.run({ deadlineMillis: timeoutMillis }, async () => {
+        for (const check of checks) check();
         if (isEnded) return;
+        stop = this.#transport.subscriptions?.subscribe(operations, subscriber);
         late.stop();
         if (isStale) subscriber.onStale?.(false);
-        end = this.#transport.subscriptions?.subscribe(operation, subscriber);
       });
     };
-    const retry = (error: unknown): void => {
-      if (isEnded) return;
-      if (error instanceof DeadlineError) return void begin().catch(retry);
+    const retry = (error: unknown): Promise<void> | undefined => {
+      if (isEnded) return undefined;
+      if (error instanceof DeadlineError) return begin().catch(retry);
       late.stop();
-      subscriber.end(error);
+      const timer = timing.inBackground(pauseMillis, attempt);
+      stop = () => timer.stop();
+      pauseMillis = Math.min(2 * pauseMillis, PAUSE_MILLIS.max);
+      return void subscriber.onRefused?.(error);
     };
-    begin().catch(retry);
+    const attempt = (): void => {
+      const starting = begin()
+        .catch(retry)
+        .finally(() => this.#starting.delete(starting));
+      this.#starting.add(starting);
+    };
+    attempt();
     return () => {
       isEnded = true;
       late.stop();
-      end?.();
+      stop?.();
     };
   };
+
+  /** As `Transport.subscriptions`, also for the live queries that are held back. */
+  async catchUp(): Promise<void> {
+    await Promise.all(this.#starting);
+    await this.#transport.subscriptions?.catchUp();
+  }
 
   /** Reads the places if they are unknown, or if they refuse the call, because an upgrade may have changed them. */
   #checkOf(operation: Uint8Array): () => void {

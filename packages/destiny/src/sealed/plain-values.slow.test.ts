@@ -153,6 +153,7 @@ const untyped = serviceOf(undefined);
 /** No time passes. */
 const STILL = {
   runningMillis: () => 0,
+  inBackground: () => ({ stop: () => undefined }),
   Countdown: class {
     stop = () => undefined;
   },
@@ -170,6 +171,7 @@ function connectionTo(read: () => Promise<ServiceChecks>, isGuarded = true): Con
         queueMicrotask(() => subscriber.end(SENT));
         return () => undefined;
       },
+      catchUp: async () => undefined,
     },
     sealing: { checks: read } as never,
     close: async () => undefined,

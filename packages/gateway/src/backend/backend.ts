@@ -97,7 +97,7 @@ export interface GatewayBackend extends StatusBackend {
   readonly events: GatewayEvents;
   /** The client under whose key attachments are uploaded and downloaded. */
   readonly client?: Client;
-  /** Live queries, whose results come from `reads`. */
+  /** Live queries, each with one operation. */
   readonly subscriptions: Pick<Subscriptions, "subscribe">;
   /** The responses that stream events. */
   readonly streams: EventStreams;

@@ -14,7 +14,6 @@ import { type Posted, postMessage } from "./post-message.ts";
 import type { DeliverySettings, Receiver } from "./settings.ts";
 
 const CLUSTER_DEADLINE_MILLIS = 30_000;
-const RESUBSCRIBE_MILLIS = 10_000;
 
 export interface DeliveryOptions {
   readonly settings: DeliverySettings;
@@ -37,7 +36,7 @@ export class Delivery {
   readonly #channels = new Map<string, ChannelDelivery>();
   readonly #warned = new Set<string>();
   readonly #stop = new AbortController();
-  #unsubscribe: () => void;
+  readonly #unsubscribe: () => void;
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
@@ -53,17 +52,12 @@ export class Delivery {
   }
 
   #subscribe(): () => void {
-    const { backend, timing = REAL_TIMING } = this.#options;
-    return backend.subscriptions.subscribe(bytesOfMessageOperation({ type: "summary" }), {
-      next: (outcome) => this.#onOutcome(outcome),
-      end: (error) => {
-        this.#warnOnce(`no messages are delivered: ${errorText(error)}`);
-        // The administrators may yet admit the key.
-        const timer = new timing.Countdown(RESUBSCRIBE_MILLIS, () => {
-          this.#unsubscribe = this.#subscribe();
-        });
-        this.#unsubscribe = () => timer.stop();
-      },
+    const warn = (error: unknown): void => this.#warnOnce(`no messages are delivered: ${errorText(error)}`);
+    return this.#options.backend.subscriptions.subscribe([bytesOfMessageOperation({ type: "summary" })], {
+      next: ([outcome]) => this.#onOutcome(outcome as Outcome),
+      // The administrators may yet admit the key.
+      onRefused: warn,
+      end: warn,
     });
   }
 

@@ -206,7 +206,14 @@ function createBackend(
     ...given,
     client,
     reads,
-    subscriptions: new Subscriptions(client, (query, millis) => reads.read(query, millis, null)),
+    subscriptions: new Subscriptions(client, async ([query]) => {
+      const { outcome, seq, entry } = await reads.read(
+        present(query, "a query"),
+        limits.httpDeadlineMillis,
+        null,
+      );
+      return { outcomes: [outcome], seq, entry };
+    }),
     execute: async (operation, deadlineMillis, isUrgent = false, resultBytesMax = undefined) => {
       const received = wallClock();
       const executed = await calls.execute(operation, {

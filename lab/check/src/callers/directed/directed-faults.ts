@@ -103,7 +103,7 @@ export class DirectedFaults {
     let liar: ReplicaId | undefined;
     const hints = new HintLiar(random, () => cluster.newest.feedKeysOf(liar ?? 0));
     links.relay = (read, replica) => {
-      const isOfFeed = read.topic === ReadTopic.Live || read.topic === ReadTopic.Push;
+      const isOfFeed = read.topic === ReadTopic.Feed;
       if (isOfFeed) liar ??= replica;
       cluster.newest.read(
         replica,

@@ -29,7 +29,11 @@ export class CountedSubscriptions {
     this.#subscriptions = subscriptionsOf(client);
   }
 
-  /** Returns the function that ends the subscription. */
+  catchUp(): Promise<void> {
+    return this.#subscriptions.catchUp();
+  }
+
+  /** Returns the function that ends the subscription. `end` also gets refusals of the key. */
   subscribe(
     call: QueryCall,
     next: (outcome: Outcome, isPushed: boolean) => void,
@@ -37,6 +41,10 @@ export class CountedSubscriptions {
   ): () => void {
     const operation = encodeOperation(OperationKind.Query, encodeJson([...call]));
     const isPushed = (): boolean => this.#readAt.get(operation.join()) !== this.client.timing.runningMillis();
-    return this.#subscriptions.subscribe(operation, { end, next: (outcome) => next(outcome, isPushed()) });
+    return this.#subscriptions.subscribe([operation], {
+      next: ([outcome]) => next(outcome as Outcome, isPushed()),
+      onRefused: end,
+      end,
+    });
   }
 }

@@ -1,10 +1,13 @@
 import type { Random } from "@destiny/core/kernel/random";
 import { type ClientRead, ReadTopic } from "@destiny/core/replica/base/read-source";
-import type { CertifiedRead } from "@destiny/core/wire/clients/client-reads";
+import type { PushFrame } from "@destiny/core/wire/clients/client-reads";
+import { MessageChain } from "@destiny/core/wire/clients/feed-keys";
+import { decodeOffer, encodeOffer } from "@destiny/core/wire/clients/live-messages";
+import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { VirtualTiming } from "../../links/virtual-timing.ts";
 import { oneOf } from "../../plan/plan.ts";
-import { falsePush, falseResult, withAnswers } from "./hint-lies.ts";
+import { falsePush, falseResult } from "./hint-lies.ts";
 
 const LATE_MILLIS_MAX = 2_000;
 
@@ -12,10 +15,10 @@ interface Gateway {
   readonly timing: VirtualTiming;
   readonly random: Random;
   /** The pushes of all feeds that have passed, with the present one. */
-  readonly seen: CertifiedRead[];
+  readonly seen: PushFrame[];
 }
 
-type GatewayLie = (push: CertifiedRead, send: ClientRead["reply"], gateway: Gateway) => void;
+type GatewayLie = (push: PushFrame, send: (push: PushFrame) => void, gateway: Gateway) => void;
 
 /** What a page's gateway may do with a push. It sees all feeds, and has the key of none. */
 export const GATEWAY_LIES: Readonly<Record<string, GatewayLie>> = {
@@ -27,8 +30,14 @@ export const GATEWAY_LIES: Readonly<Record<string, GatewayLie>> = {
   reordered: (push, send, { timing, random }) =>
     timing.after(random.below(LATE_MILLIS_MAX), () => send(push)),
   swapped: (_, send, { seen, random }) => send(oneOf(seen, random)),
-  forged: (push, send) =>
-    send(falsePush(push, (hints) => hints.map((hint) => ({ ...hint, ...falseResult() })), digestOf)),
+  forged(push, send) {
+    const chain = new MessageChain(digestOf, "replica");
+    const forge = () =>
+      falsePush(push, (hints) => hints.map((hint) => ({ ...hint, ...falseResult() })), chain);
+    // An offer has no hints.
+    send(unlessMalformed(forge) ?? push);
+  },
+  "outcomes changed": (push, send) => send({ ...push, bodies: push.bodies.map((body) => body.toReversed()) }),
 };
 
 /** Passes a client's reads through a gateway. `choose` gives the lie for each push, or none. */
@@ -38,18 +47,28 @@ export function lyingGateway(
 ): (read: ClientRead) => ClientRead {
   const gateway: Gateway = { timing, random, seen: [] };
   return (read) => {
-    if (read.topic !== ReadTopic.Push) return read;
-    return withAnswers(read, (push) => {
-      gateway.seen.push(push);
+    const send = read.push;
+    if (read.topic !== ReadTopic.Feed || send === undefined) return read;
+    const push = (frame: PushFrame): void => {
+      gateway.seen.push(frame);
       const lie = choose();
-      if (lie === undefined) read.reply(push);
-      else lie(push, read.reply, gateway);
-    });
+      if (lie === undefined) send(frame);
+      else lie(frame, send, gateway);
+    };
+    return { ...read, push };
   };
 }
 
-/** The read without its offer of pushes, which a faulty replica or gateway can withhold. */
+/** The read without the signature of its offer, which a faulty replica or gateway can withhold. */
 export function withoutOffer(read: ClientRead): ClientRead {
-  if (read.topic !== ReadTopic.Live) return read;
-  return withAnswers(read, (real) => read.reply({ ...real, certificate: new Uint8Array(0) }));
+  if (read.topic !== ReadTopic.Feed) return read;
+  let isFirst = true;
+  const push = (frame: PushFrame): void => {
+    const head = isFirst
+      ? encodeOffer({ ...decodeOffer(frame.head), signature: new Uint8Array(0) })
+      : frame.head;
+    isFirst = false;
+    read.push?.({ ...frame, head });
+  };
+  return { ...read, push };
 }

@@ -71,7 +71,7 @@ function bank(protocol = "dqpbft", n = 4) {
   /** Has a replica change each read of a feed, or answer it itself. */
   const corrupt = (self: number, change: (read: ClientRead) => ClientRead | undefined): void =>
     void cluster.falseReads.set(self, (read) => {
-      const isOfFeed = read.topic === ReadTopic.Live || read.topic === ReadTopic.Push;
+      const isOfFeed = read.topic === ReadTopic.Feed;
       const changed = isOfFeed ? change(read) : read;
       if (changed !== undefined) cluster.step(self, ({ reads }) => reads.open(changed));
     });
@@ -204,7 +204,7 @@ test.each([
   const unwatched = await slotsOfPayments();
   const results = subscribe(7);
   expect(await slotsOfPayments()).toBe(unwatched);
-  expect([results.map(({ value }) => value), subscriptions.reads]).toEqual([[5, 6, 7, 8, 9, 10], 1]);
+  expect([results.map(({ value }) => value), subscriptions.reads]).toEqual([[5, 6, 7, 8, 9, 10], 0]);
 });
 
 test("updates continue after both replicas that give hints have restarted", async () => {

@@ -44,8 +44,8 @@ async function market(protocol: string, n: number) {
   /** `warnings` counts how often the result has become stale. */
   const watch = (site: ReplicaId) => {
     const shown = { price: 0, isStale: false, warnings: 0 };
-    subscriptionsOf(sites.connect(site)).subscribe(PRICE, {
-      next: (outcome) => {
+    subscriptionsOf(sites.connect(site)).subscribe([PRICE], {
+      next: ([outcome]) => {
         shown.price = Number(decodeJson(resultOf(outcome)));
       },
       onStale: (isStale) => {
@@ -72,7 +72,11 @@ type Market = Awaited<ReturnType<typeof market>>;
 
 function withoutPushes({ cluster }: Market): void {
   for (const self of cluster.replicas)
-    cluster.falseReads.set(self, (read) => cluster.step(self, ({ reads }) => reads.open(withoutOffer(read))));
+    cluster.falseReads.set(self, (read) => {
+      // The replica must get the read that the client may cancel.
+      Object.assign(read, withoutOffer({ ...read }));
+      cluster.step(self, ({ reads }) => reads.open(read));
+    });
 }
 
 /** Has the price set to 2. The watcher must not call the old price current for too long, and must get the new one. */
@@ -106,7 +110,6 @@ test.each(
   const scene = await market("dqpbft", 6);
   if (!pushes) withoutPushes(scene);
   const shown = scene.watch(1);
-  // A substitute's feed without pushes ends only after a while.
   await scene.run(20);
   const feeds = scene.watched();
   expect([feeds.length, shown.price]).toEqual([2, 1]);

@@ -7,7 +7,6 @@ import { collection } from "@destiny/core/service/collections/collection";
 import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { decodeJson, encodeJson } from "@destiny/core/service/values/canonical-json";
-import type { Outcome } from "@destiny/core/wire/clients/reply";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
 import { subjectOf } from "../../campaign/subject.ts";
@@ -48,8 +47,8 @@ async function auction(protocol = "dqpbft", n = 4, options: ConstructorParameter
     /** How far each value, taken as a time, was behind the clock when it arrived. */
     const ages: number[] = [];
     const watcher = { client, values, ages, isStale: false, stop: () => {} };
-    watcher.stop = subscriptionsOf(client).subscribe(query, {
-      next: (outcome: Outcome) => {
+    watcher.stop = subscriptionsOf(client).subscribe([query], {
+      next: ([outcome]) => {
         values.push(decodeJson(resultOf(outcome)));
         ages.push(cluster.world.clockOf(0) - Number(values.at(-1)));
       },
@@ -174,8 +173,8 @@ test("random numbers are new for each time, caller and argument, and take no fur
   const { run, watch, slotsIn } = await auction();
   const all = [watch(0, queryOf("draw")), watch(1, queryOf("draw"))];
   const other: unknown[] = [];
-  subscriptionsOf((all[0] as (typeof all)[0]).client).subscribe(queryOf("draw", 1), {
-    next: (outcome: Outcome) => void other.push(decodeJson(resultOf(outcome))),
+  subscriptionsOf((all[0] as (typeof all)[0]).client).subscribe([queryOf("draw", 1)], {
+    next: ([outcome]) => void other.push(decodeJson(resultOf(outcome))),
     end: () => undefined,
   });
   await run(4);

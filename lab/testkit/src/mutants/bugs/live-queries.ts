@@ -4,7 +4,7 @@ const LIVE = "docs/design.md#live-queries";
 const SUBSCRIPTION = "packages/client/src/live/subscription.ts";
 const SUBSCRIPTION_TESTS = "packages/client/src/live/subscription.test.ts";
 const QUERY_HINTS = "packages/client/src/live/query-hints.ts";
-const PUSH_MESSAGES = "packages/core/src/wire/clients/push-messages.ts";
+const PUSH_MESSAGES = "packages/core/src/wire/clients/feed-keys.ts";
 const REPLICA = "packages/core/src/replica/reads/live";
 const SIMULATIONS = "lab/check/src/callers/live";
 

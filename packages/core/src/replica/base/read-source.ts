@@ -1,5 +1,5 @@
 import type { Digest } from "../../kernel/ids.ts";
-import type { CertifiedRead, ReadRefusal } from "../../wire/clients/client-reads.ts";
+import type { CertifiedRead, PushFrame, ReadRefusal } from "../../wire/clients/client-reads.ts";
 import type { RunObserver } from "./request-observer.ts";
 
 /** What a certified read is about. The topic is part of the signed statement. */
@@ -13,10 +13,11 @@ export const ReadTopic = {
   Versions: 13,
   Sealing: 15,
   Push: 16,
+  Feed: 17,
 } as const;
 export type ReadTopic = (typeof ReadTopic)[keyof typeof ReadTopic];
 
-/** Whether a read stays open after this outcome. A read of pushes has many answers, and ends with a refusal. */
+/** Whether a read stays open after this outcome. A client of 0.9.0 gets its pushes as answers to one read. */
 export function staysOpen(topic: number, outcome: CertifiedRead | number): boolean {
   return topic === ReadTopic.Push && typeof outcome !== "number";
 }
@@ -75,4 +76,6 @@ export interface ClientRead {
   readonly observer?: RunObserver | undefined;
   /** Takes the answer or a refusal, once unless the read {@link staysOpen}. Must not call the replica. */
   readonly reply: (outcome: CertifiedRead | ReadRefusal) => void;
+  /** Takes the pushes of a feed, which ends with a refusal. Absent if the connection cannot carry them. */
+  readonly push?: ((frame: PushFrame) => void) | undefined;
 }

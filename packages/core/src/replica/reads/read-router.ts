@@ -1,9 +1,10 @@
-import type { ReplicaId, TimerId } from "../../kernel/ids.ts";
+import type { Digest, ReplicaId, TimerId } from "../../kernel/ids.ts";
+import { present } from "../../kernel/invariant.ts";
 import { rulesOf } from "../../kernel/rules.ts";
 import type { Delivery } from "../../ordering/orderer.ts";
 import { reliesOnRealm } from "../../parameters.ts";
 import { ReadRefusal } from "../../wire/clients/client-reads.ts";
-import type { KeyAgreement } from "../../wire/clients/push-messages.ts";
+import { type KeyAgreement, secretNumber } from "../../wire/clients/feed-keys.ts";
 import { ReadAsk, ReadFollow, ReadShare } from "../../wire/clients/read-messages.ts";
 import { VOUCHING_MEMBERS_MAX } from "../../wire/clients/unanimous-reads.ts";
 import type { Message } from "../../wire/peers/messages.ts";
@@ -16,8 +17,10 @@ import type { Schedule } from "../execution/time/schedule.ts";
 import type { FailureTable } from "../state/failures/failure-table.ts";
 import { CertifiedReads, type CertifiedReadsOptions } from "./certified/certified-reads.ts";
 import { StateQueries } from "./gateway/state-queries.ts";
+import { FeedPort } from "./live/feed-port.ts";
 import { LiveFeeds } from "./live/live-feeds.ts";
 import { LiveTime, type Ticks } from "./live/live-time.ts";
+import { PreviousFeeds } from "./live/previous-feeds.ts";
 import { SharedResults } from "./live/shared-results.ts";
 import type { WatcherCount } from "./live/watcher-counts.ts";
 import { type Progress, type ServedContext, ServedState } from "./served/served-state.ts";
@@ -60,6 +63,9 @@ export class ReadRouter {
   readonly #state: ExecutionState;
   /** Undefined if live queries that read the time need slots. */
   readonly #liveTime: LiveTime | undefined;
+  /** Both are undefined if the replica has no key for feeds. */
+  readonly #feedPort: FeedPort | undefined;
+  readonly #previousFeeds: PreviousFeeds | undefined;
 
   constructor(context: ReadContext, state: ExecutionState, parts: Collaborators) {
     const { service, parameters = {}, hash } = context;
@@ -72,6 +78,8 @@ export class ReadRouter {
     this.certified = new CertifiedReads(context, state);
     this.unanimous = this.#createUnanimous(context);
     this.live = this.#createLive(context);
+    this.#feedPort = this.#createFeedPort(context);
+    this.#previousFeeds = this.#feedPort && new PreviousFeeds(this.live, this.#feedPort);
     this.queries = new StateQueries(this.served, this.results);
     state.users.listeners.add((key, isOnlyRenewed) => {
       if (!isOnlyRenewed) this.live.onKeyChanged(key);
@@ -89,9 +97,16 @@ export class ReadRouter {
 
   /** Begins a client's read. Drivers must treat this call as an event. */
   open(read: ClientRead): void {
+    const isOfPreviousFeed = read.topic === ReadTopic.Live || read.topic === ReadTopic.Push;
     if (read.topic === ReadTopic.Unanimous) this.openUnanimous([read]);
-    else if (read.topic === ReadTopic.Live || read.topic === ReadTopic.Push) this.live.open(read);
+    else if (read.topic === ReadTopic.Feed && this.#feedPort) this.#feedPort.open(read);
+    else if (isOfPreviousFeed && this.#previousFeeds) this.#previousFeeds.open(read);
     else this.certified.open(read);
+  }
+
+  /** Takes a client's message for one of its feeds. Drivers must treat this call as an event. */
+  tellFeed(client: Digest, serial: number, message: Uint8Array): void {
+    this.#feedPort?.receive(client, serial, message);
   }
 
   /** Like {@link open}, for reads with the topic `Unanimous` that have arrived together. */
@@ -103,7 +118,8 @@ export class ReadRouter {
   /** Forgets a read without a reply. Drivers must treat this call as an event. */
   cancel(read: ClientRead): void {
     this.certified.cancel(read);
-    this.live.cancel(read);
+    this.#feedPort?.cancel(read);
+    this.#previousFeeds?.cancel(read);
   }
 
   /** Returns false for a message that concerns no read. */
@@ -146,6 +162,7 @@ export class ReadRouter {
     this.results.onExecuted();
     this.#liveTime?.onExecuted(delivery);
     this.unanimous?.onExecuted(delivery);
+    this.live.onExecuted(delivery);
   }
 
   onCheckpoint(): void {
@@ -161,9 +178,9 @@ export class ReadRouter {
   /** Continues the reads that wait for the execution. Must be called between entries. */
   proceed(): void {
     this.certified.proceed();
-    this.live.proceed();
     this.queries.proceed();
     this.unanimous?.proceed();
+    this.live.proceed();
   }
 
   #createUnanimous(context: ReadContext): UnanimousReads | undefined {
@@ -208,19 +225,32 @@ export class ReadRouter {
     });
   }
 
+  #createFeedPort(context: ReadContext): FeedPort | undefined {
+    const { hash, jobs, keyAgreement } = context;
+    if (keyAgreement === undefined) return undefined;
+    return new FeedPort(this.live, {
+      hash,
+      jobs,
+      keyAgreement,
+      mayVouch: mayVouch(context),
+      actsAs: (key, expected) => this.#state.users.actsAs(key, expected),
+    });
+  }
+
   #createLive(context: ReadContext): LiveFeeds {
-    const { hash, outbox, port, jobs, callerOf } = context;
+    const { hash, outbox, port, callerOf, keyAgreement } = context;
     const { served, results } = this;
     return new LiveFeeds({
       hash,
       outbox,
       port,
-      jobs,
       callerOf,
       results,
-      keyAgreement: mayVouch(context) ? context.keyAgreement : undefined,
+      barriers: {
+        polls: this.unanimous?.polls,
+        drawSecret: (serial) => secretNumber(present(keyAgreement, "a replica with feeds has a key"), serial),
+      },
       readerOf: (key) => (served.admits(key) ? served.runner.callerOf(key) : null),
-      actsAs: (key, expected) => this.#state.users.actsAs(key, expected),
       isServing: () => served.isCurrent,
       position: () => served.latestPosition,
       slots: () => ({ first: served.lastEntry.seq, last: served.finishedSlot }),

@@ -2,7 +2,7 @@ import type { Outbox } from "../../effects/port.ts";
 import type { Digest } from "../../kernel/ids.ts";
 import type { PeerLinks } from "../../kernel/peer-links.ts";
 import type { BatchObserver, OrderingProtocol } from "../../ordering/orderer.ts";
-import type { KeyAgreement } from "../../wire/clients/push-messages.ts";
+import type { KeyAgreement } from "../../wire/clients/feed-keys.ts";
 import type { HistoryObserver } from "../base/history-observer.ts";
 import type { MemoryOrigin } from "../base/memory-check.ts";
 import type { ReadCounts } from "../base/read-plan.ts";

@@ -1,13 +1,16 @@
 import { LIMITS } from "../limits.ts";
-import { Reader } from "../reader.ts";
+import { DecodeError, Reader } from "../reader.ts";
 import { PROTOCOL_VERSION } from "../statement.ts";
 import { Writer } from "../writer.ts";
 import { type ClientId, readClient, writeClient } from "./client-id.ts";
 import { ANSWER_BYTES_MAX, QUESTION_BYTES_MAX } from "./read-messages.ts";
 import { type ReplyTimes, readTimes, writeTimes } from "./reply-times.ts";
 
-/** Kinds of frames for certified reads. They are sent only if TLS has negotiated `destiny-client/3`. */
-const Kind = { Read: 10, Cancel: 11, Answer: 12, Refusal: 13 } as const;
+/** Kinds of frames for reads. The last two are sent only on a feed, which needs `destiny-client/8`. */
+const Kind = { Read: 10, Cancel: 11, Answer: 12, Refusal: 13, Feed: 18, Push: 19 } as const;
+
+const CLIENT_KINDS: readonly unknown[] = [Kind.Read, Kind.Cancel, Kind.Feed];
+const REPLICA_KINDS: readonly unknown[] = [Kind.Answer, Kind.Refusal, Kind.Push];
 
 const SIGNATURE_BYTES = 64;
 /** Room for the version, the kind, a client with its session, the id and the lengths of a frame's fields. */
@@ -56,8 +59,26 @@ export interface ReadRequest extends ReadId {
   readonly signature: Uint8Array;
 }
 
-/** A client's message that starts or cancels a read. A cancelled read gets no reply. */
-export type ReadMessage = ReadRequest | (ReadId & { readonly type: "cancel" });
+/** A client's message on the feed that a read has opened. The replica's offer has named the serial number. */
+interface FeedFrame extends ReadId {
+  readonly type: "feed";
+  readonly serial: number;
+  readonly message: Uint8Array;
+}
+
+/** A client's message that starts, continues or cancels a read. A cancelled read gets no reply. */
+export type ReadMessage = ReadRequest | FeedFrame | (ReadId & { readonly type: "cancel" });
+
+/** A replica's message on a feed. The outcomes travel beside it, so that they are copied once. */
+export interface PushFrame {
+  readonly head: Uint8Array;
+  readonly bodies: readonly Uint8Array[];
+}
+
+/** A push, and the read that has opened its feed. */
+export interface PushReply extends ReadId {
+  readonly push: PushFrame;
+}
 
 /**
  * The only reply to a read. A numeric outcome is a {@link ReadRefusal}, or a reason that a later version has
@@ -69,6 +90,10 @@ export interface ReadReply extends ReadId {
 
 export function encodeReadMessage(message: ReadMessage): Uint8Array {
   if (message.type === "cancel") return writeHeader(new Writer(HEADER_BYTES), Kind.Cancel, message).finish();
+  if (message.type === "feed") {
+    const out = writeHeader(Writer.pooled(HEADER_BYTES + message.message.length), Kind.Feed, message);
+    return out.u48(message.serial).bytes(message.message).finish();
+  }
   return writeHeader(new Writer(HEADER_BYTES + message.request.length + SIGNATURE_BYTES), Kind.Read, message)
     .u16(message.topic)
     .bytes(message.request)
@@ -78,31 +103,34 @@ export function encodeReadMessage(message: ReadMessage): Uint8Array {
 
 /** Whether a client's frame is about reads. */
 export function isReadMessage(frame: Uint8Array): boolean {
-  return frame[0] === PROTOCOL_VERSION && (frame[1] === Kind.Read || frame[1] === Kind.Cancel);
+  return frame[0] === PROTOCOL_VERSION && CLIENT_KINDS.includes(frame[1]);
 }
 
 /** Decodes a frame for which {@link isReadMessage} holds. Throws `DecodeError`. */
 export function decodeReadMessage(frame: Uint8Array): ReadMessage {
   const input = new Reader(frame.subarray(2));
-  const client = readClient(input);
-  const id = input.u32();
-  const message: ReadMessage =
-    frame[1] === Kind.Cancel
-      ? { type: "cancel", client, id }
-      : {
-          type: "read",
-          client,
-          id,
-          topic: input.u16(),
-          request: input.bytes(QUESTION_BYTES_MAX),
-          signature: input.raw(SIGNATURE_BYTES),
-        };
+  const message = readMessageBody(input, frame[1], { client: readClient(input), id: input.u32() });
   input.end();
   return message;
 }
 
+function readMessageBody(input: Reader, kind: number | undefined, { client, id }: ReadId): ReadMessage {
+  if (kind === Kind.Cancel) return { type: "cancel", client, id };
+  if (kind === Kind.Feed)
+    return { type: "feed", client, id, serial: input.u48(), message: input.bytes(LIMITS.requestBytesMax) };
+  return {
+    type: "read",
+    client,
+    id,
+    topic: input.u16(),
+    request: input.bytes(QUESTION_BYTES_MAX),
+    signature: input.raw(SIGNATURE_BYTES),
+  };
+}
+
 /** `takesTimes` is false for a recipient that does not know them. */
-export function encodeReadReply(reply: ReadReply, takesTimes = true): Uint8Array {
+export function encodeReadReply(reply: ReadReply | PushReply, takesTimes = true): Uint8Array {
+  if ("push" in reply) return encodePushReply(reply);
   const { outcome } = reply;
   if (typeof outcome === "number")
     return writeHeader(new Writer(HEADER_BYTES), Kind.Refusal, reply).u8(outcome).finish();
@@ -113,11 +141,12 @@ export function encodeReadReply(reply: ReadReply, takesTimes = true): Uint8Array
 }
 
 /** Returns null for any other frame of a replica, and throws `DecodeError` for a malformed reply. */
-export function decodeReadReply(frame: Uint8Array): ReadReply | null {
-  if (frame[0] !== PROTOCOL_VERSION || (frame[1] !== Kind.Answer && frame[1] !== Kind.Refusal)) return null;
+export function decodeReadReply(frame: Uint8Array): ReadReply | PushReply | null {
+  if (frame[0] !== PROTOCOL_VERSION || !REPLICA_KINDS.includes(frame[1])) return null;
   const input = new Reader(frame.subarray(2));
   const client = readClient(input);
   const id = input.u32();
+  if (frame[1] === Kind.Push) return { client, id, push: readPushFrame(input) };
   const outcome =
     frame[1] === Kind.Refusal
       ? input.u8()
@@ -129,6 +158,25 @@ export function decodeReadReply(frame: Uint8Array): ReadReply | null {
         };
   input.end();
   return { client, id, outcome };
+}
+
+function encodePushReply(reply: PushReply): Uint8Array {
+  const { head, bodies } = reply.push;
+  const out = Writer.pooled(bodies.reduce((sum, { length }) => sum + 4 + length, HEADER_BYTES + head.length));
+  writeHeader(out, Kind.Push, reply).bytes(head);
+  for (const body of bodies) out.bytes(body);
+  return out.finish();
+}
+
+function readPushFrame(input: Reader): PushFrame {
+  const head = input.bytes(ANSWER_BYTES_MAX).slice();
+  const bodies: Uint8Array[] = [];
+  while (input.remaining > 0) {
+    const body = input.bytes(ANSWER_BYTES_MAX);
+    if (body.length === 0) throw new DecodeError("an empty outcome in a push");
+    bodies.push(body.slice());
+  }
+  return { head, bodies };
 }
 
 function writeHeader(out: Writer, kind: number, { client, id }: ReadId): Writer {

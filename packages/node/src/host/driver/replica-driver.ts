@@ -260,6 +260,7 @@ export class ReplicaDriver<R extends Driven> {
       isSigned: (request) => this.#options.verifier.isReadSigned(request, this.#options.self),
       open: (read) => this.#openRead(read),
       cancel: (read) => this.#step(() => this.replica.reads?.cancel(read)),
+      tellFeed: (...message) => this.#step(() => this.replica.reads?.tellFeed(...message)),
     };
   }
 

@@ -41,6 +41,8 @@ export class ClientReads {
     const reads = this.#openReads.get(connection) ?? new Map<string, ClientRead>();
     this.#openReads.set(connection, reads);
     const earlier = reads.get(name);
+    if (message.type === "feed")
+      return earlier && this.#handler?.tellFeed(earlier.client, message.serial, message.message);
     reads.delete(name);
     if (earlier !== undefined) this.#handler?.cancel(earlier);
     if (message.type === "cancel") return;
@@ -83,5 +85,17 @@ function createRead(message: ReadRequest, connection: Connection, entry: ReadEnt
     const outcome = isSlow ? ReadRefusal.Busy : given;
     connection.send(encodeReadReply({ client, id, outcome }, connection.takesTimes), stream);
   };
-  return { client: identityOf(client), topic, request, reply };
+  const push: ClientRead["push"] = (frame) => {
+    if (!entry.isOpen()) return;
+    if (connection.backlogBytes > unreadMax) reply(ReadRefusal.Busy);
+    else connection.send(encodeReadReply({ client, id, push: frame }), stream);
+  };
+  // A gateway of 0.9.0 may relay a newer page's request for a feed, and would take a push for a fault.
+  return {
+    client: identityOf(client),
+    topic,
+    request,
+    reply,
+    push: connection.takesTimes ? push : undefined,
+  };
 }

@@ -131,6 +131,7 @@ export interface ReadHandler {
   isSigned(request: ReadRequest): MaybePromise<boolean>;
   open(read: ClientRead): void;
   cancel(read: ClientRead): void;
+  tellFeed(client: Digest, serial: number, message: Uint8Array): void;
 }
 
 /** What the client server asks about certified keys and issuing keys. */

@@ -6,21 +6,19 @@ import { collection } from "../../../service/collections/collection.ts";
 import { defineService } from "../../../service/defining/define-service.ts";
 import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
 import { decodeJson, encodeJson, type Json } from "../../../service/values/canonical-json.ts";
-import { type CertifiedRead, ReadRefusal } from "../../../wire/clients/client-reads.ts";
-import { encodeFeedRequest } from "../../../wire/clients/live-messages.ts";
-import { decodePush, encodePushRequest, PUSH_WINDOW, weightOf } from "../../../wire/clients/push-messages.ts";
+import { ReadRefusal } from "../../../wire/clients/client-reads.ts";
+import { FEED_ITEMS_MAX, type Push } from "../../../wire/clients/live-messages.ts";
 import { decodeOutcome } from "../../../wire/clients/reply.ts";
 import { type User, userIdOf } from "../../../wire/clients/user-id.ts";
 import { ReadTopic } from "../../base/read-source.ts";
 import { CallerPart } from "../../execution/invocation/caller-reads.ts";
 import { OperationRunner } from "../../execution/operation-runner.ts";
+import type { Feed } from "./feed.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { LiveFeeds } from "./live-feeds.ts";
 import { SharedResults } from "./shared-results.ts";
 
 const hash = (bytes: Uint8Array): string => hashWith("sha256", bytes, "binary");
-const FEED = "f".repeat(32);
-const PUBLIC_KEY = new Uint8Array(32);
 const USERS: Record<string, User> = {
   ann: { organisation: "acme", user: "ann", roles: ["buyer"] },
   abe: { organisation: "acme", user: "abe", roles: [] },
@@ -80,7 +78,7 @@ function textOf(outcome: ReturnType<typeof decodeOutcome> | null): Json | undefi
 function bed(service = board.create()) {
   const parameters = { featureLevel: 9 };
   service.state.setFeatureLevel?.(parameters.featureLevel);
-  const state = { runs: 0, seq: 0, revoked: new Set<string>(), isExpected: true, isDurable: true };
+  const state = { runs: 0, seq: 0, revoked: new Set<string>(), isDurable: true };
   const keys = new Map(
     Object.entries(USERS).map(([key, user]) => [
       key,
@@ -108,13 +106,11 @@ function bed(service = board.create()) {
   const feeds = new LiveFeeds({
     results,
     hash,
-    keyAgreement: { publicKey: PUBLIC_KEY, macWith: () => hash },
-    jobs: { certify() {} },
+    barriers: { polls: undefined, drawSecret: () => 0 },
     port: { setTimer() {} },
     outbox: { push: (effect) => void held.push(effect) },
     callerOf: (key) => keys.get(key)?.caller ?? key,
     readerOf: (key) => runner.callerOf(key),
-    actsAs: () => state.isExpected,
     isServing: () => true,
     position: () => ({ seq: state.seq, entry: 0 }),
     slots: () => ({ first: state.seq, last: state.seq }),
@@ -138,25 +134,37 @@ function bed(service = board.create()) {
     settle();
     return state.runs - before;
   };
-  const watch = (client: string, query: string, wantsOutcomes = true, copies = 1) => {
-    const seen = { texts: [] as unknown[], frames: [] as CertifiedRead[], received: 0, refusal: 0 };
-    const reply = (outcome: CertifiedRead | number): void => {
-      if (typeof outcome === "number") return void Object.assign(seen, { refusal: outcome });
-      for (const hint of decodePush(outcome, seen.received, hash)?.hints ?? expect.unreachable())
-        if (hint.outcome.length > 0) seen.texts.push(textOf(decodeOutcome(hint.outcome)));
-      seen.frames.push(outcome);
-      seen.received += weightOf(outcome);
+  /** `first` has the first outcomes, and `texts` the later ones. */
+  const watch = (client: string, query: string, carriesOutcomes = true, copies = 1) => {
+    const seen = { first: [] as unknown[], texts: [] as unknown[], pushes: [] as Push[], refusal: 0 };
+    const take = (push: Push): void => {
+      seen.pushes.push(push);
+      for (const { id, pieces } of push.hints) {
+        for (const { bytes } of pieces)
+          if (id in seen.first) seen.texts.push(textOf(decodeOutcome(bytes)));
+          else seen.first[id] = textOf(decodeOutcome(bytes));
+      }
     };
-    const send = (topic: number, request: Uint8Array, own: typeof reply = () => undefined): void =>
-      feeds.open({ client, topic, request, reply: own });
-    const pushRequest = () =>
-      encodePushRequest({ feed: FEED, publicKey: PUBLIC_KEY, received: seen.received, wantsOutcomes });
-    send(ReadTopic.Live, encodeFeedRequest({ feed: FEED, answered: 0, changes: [] }));
-    send(ReadTopic.Push, pushRequest(), reply);
-    const changes = Array.from({ length: copies }, (_, id) => ({ id, operation: queryOf(query) }));
-    send(ReadTopic.Live, encodeFeedRequest({ feed: FEED, answered: 1, changes }));
+    const outlet = {
+      isReady: true,
+      unreadBytes: 0,
+      hintsMax: FEED_ITEMS_MAX,
+      waitsLong: true,
+      prepare: (push: Push) => () => take(push),
+      end: (refusal: number) => void Object.assign(seen, { refusal }),
+    };
+    const feed = Object.assign(feeds.open(client, outlet) as Feed, { carriesOutcomes });
+    const added = { type: "add", sync: 0, operations: [queryOf(query)], held: [] } as const;
+    feeds.change(
+      feed,
+      Array.from({ length: copies }, (_, id) => ({ ...added, id })),
+    );
     settle();
-    return Object.assign(seen, { acknowledge: () => send(ReadTopic.Push, pushRequest()) });
+    const setReady = (isReady: boolean): void => {
+      outlet.isReady = isReady;
+      feeds.change(feed, []);
+    };
+    return Object.assign(seen, { outlet, setReady });
   };
   const read = (client: string, query: string) => textOf(results.read(queryOf(query), client));
   write("a", "0");
@@ -246,21 +254,13 @@ test.each(["ann", null])("a feed ends when the roles of its key may have changed
   expect([ann.texts, ann.refusal]).toEqual([[], ReadRefusal.Unavailable]);
 });
 
-test("a key gets no pushes as another caller than it expects to be", () => {
-  const { state, watch, set } = bed();
-  state.isExpected = false;
-  const ann = watch("ann", "helper");
-  set("1");
-  expect([ann.frames, ann.refusal]).toEqual([[], ReadRefusal.Unavailable]);
-});
-
-test("a watcher's pushes are the same bytes whatever happens to the results of others", () => {
+test("a watcher's pushes are the same whatever happens to the results of others", () => {
   const framesWith = (others: string[]) => {
     const { watch, set } = bed();
     for (const name of others) watch(name, "other");
     const ann = watch("ann", "helper");
     for (const value of ["1", "2"]) for (const key of ["b", "a"]) set(value, key);
-    return ann.frames;
+    return ann.pushes;
   };
   expect(framesWith(["abe", "bob"])).toEqual(framesWith([]));
 });
@@ -269,7 +269,7 @@ test("only the feed that asks for the outcomes gets their bytes", () => {
   const { watch, set } = bed();
   const ann = watch("ann", "shared", false);
   set("1");
-  expect(ann.frames.map(({ answer }) => answer.length)).toEqual([0, 0]);
+  expect(ann.pushes.map(({ hints }) => hints[0]?.pieces)).toEqual([[], []]);
 });
 
 test("a push waits until the replica's earlier records are durable", () => {
@@ -283,27 +283,41 @@ test("a push waits until the replica's earlier records are durable", () => {
   expect(ann.texts).toEqual(["1"]);
 });
 
-test("a watcher that does not acknowledge gets one window, and later only the newest result", () => {
+test("a watcher that reads slowly gets only the newest result, and another feed the hints that may confirm it", () => {
   const { settle, watch, set } = bed();
-  const [slow, quick] = ["ann", "bob"].map((name) => watch(name, "shared"));
-  const long = (count: number): string => `${count}`.padEnd(PUSH_WINDOW / 2);
-  for (let count = 1; count <= 9; count += 1) {
-    set(long(count));
-    for (let ticks = 0; ticks < 10; ticks += 1) settle();
-    quick?.acknowledge();
-  }
-  slow?.acknowledge();
+  const [carrier, other, quick] = [
+    watch("ann", "shared"),
+    watch("ann", "shared", false),
+    watch("bob", "shared"),
+  ];
+  for (const slow of [carrier, other]) slow.setReady(false);
+  for (let count = 1; count <= 30; count += 1) set(`${count}`);
+  for (const slow of [carrier, other]) slow.setReady(true);
   settle();
-  expect(slow?.texts.map(Number)).toEqual([1, 2, 9]);
-  expect(quick?.texts).toHaveLength(9);
+  expect([carrier.texts, quick.texts.length]).toEqual([["30"], 30]);
+  const digests = ({ pushes }: typeof quick) =>
+    pushes.flatMap(({ hints }) => hints.map(({ digest }) => digest));
+  expect(digests(other).slice(1)).toEqual(digests(quick).slice(-1 - LIVE_LIMITS.skippedHints));
 });
 
-test("a feed whose window stays full ends", () => {
-  const { settle, watch, set } = bed();
-  const ann = watch("ann", "shared");
-  for (const value of ["1", "2"]) set(value.padEnd(PUSH_WINDOW / 2));
-  for (let ticks = 0; ticks <= LIVE_LIMITS.unreadTicks + 20; ticks += 2) settle();
-  expect(ann.refusal).toBe(ReadRefusal.Unavailable);
+test.each([0, 80_000])(
+  "a feed whose window stays full ends, after the time for its %i bytes",
+  (unreadBytes) => {
+    const { settle, watch } = bed();
+    const ann = watch("ann", "shared");
+    Object.assign(ann.outlet, { isReady: false, unreadBytes });
+    let ticks = 0;
+    for (; ann.refusal === 0 && ticks < 2 * LIVE_LIMITS.unreadTicks; ticks += 2) settle();
+    expect(Math.round(ticks / 100)).toBe(unreadBytes === 0 ? 12 : 14);
+  },
+);
+
+test("a newcomer gets the bytes of a running result, also after they have left the cache", () => {
+  const { state, results, watch } = bed();
+  watch("ann", "shared");
+  expect([watch("abe", "shared").first, state.runs]).toEqual([["0"], 1]);
+  results.onCheckpoint();
+  expect([watch("bob", "shared").first, state.runs]).toEqual([["0"], 2]);
 });
 
 test("a large audience is told in parts, between which the replica does other work", () => {
@@ -319,11 +333,10 @@ test("a large audience is told in parts, between which the replica does other wo
 
 test.each(["abe", "bob"])("thousands of copies of a query by one user take no update from %s", (other) => {
   const { feeds, settle, watch, set } = bed();
-  const greedy = watch("ann", "shared", false, 5_000);
+  watch("ann", "shared", false, 5_000);
   const calm = watch(other, "shared");
   for (let count = 1; count <= 20; count += 1) {
     expect(set(`${count}`)).toBe(1);
-    greedy.acknowledge();
     for (let pauses = 0; pauses < 3; pauses += 1) {
       feeds.endPause();
       feeds.proceed();

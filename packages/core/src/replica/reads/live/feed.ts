@@ -1,24 +1,34 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Rooms } from "../../../wire/clients/accounts.ts";
-import type { CertifiedRead } from "../../../wire/clients/client-reads.ts";
-import { encodeWaitAnswer } from "../../../wire/clients/live-messages.ts";
-import {
-  encodePush,
-  type Mac,
-  PUSH_WINDOW,
-  PUSHED_HINTS_MAX,
-  type PushedHint,
-  weightOf,
-} from "../../../wire/clients/push-messages.ts";
+import type { ReadRefusal } from "../../../wire/clients/client-reads.ts";
+import { type Hint, PUSH_WINDOW, type Push } from "../../../wire/clients/live-messages.ts";
 import type { OrderPosition } from "../../base/order-position.ts";
-import type { ClientRead } from "../../base/read-source.ts";
+import { LIVE_LIMITS } from "./limits.ts";
 import type { Watcher } from "./live-runs.ts";
+import type { Piece, SharedResult } from "./shared-results.ts";
 
-const NONE = new Uint8Array(0);
+/** The connection over which a feed's client gets its pushes. */
+export interface Outlet {
+  /** Whether the client takes a further push now. */
+  readonly isReady: boolean;
+  /** The bytes of the pushes that the client has not acknowledged. */
+  readonly unreadBytes: number;
+  readonly hintsMax: number;
+  /** Whether the client accepts the long silences of a replica with many feeds. */
+  readonly waitsLong: boolean;
+  /** Counts the push as sent, and returns the function that sends it. */
+  prepare(push: Push): () => void;
+  /** The replica has ended the feed. */
+  end(reason: ReadRefusal): void;
+}
 
 export interface FeedQuery extends Watcher {
   readonly id: number;
   readonly feed: Feed;
+  /** By operation, the digests of the outcomes that the client has. */
+  readonly held: Digest[];
+  /** The last sync whose barrier the replica has executed. */
+  sync: number;
 }
 
 /** One change of a result, which all its watchers share until they have been told. */
@@ -26,27 +36,26 @@ export class Update {
   readonly digest: Digest;
   readonly position: OrderPosition;
   readonly patienceSeconds: number;
-  #outcome: Uint8Array;
-  /** The maker of the update, and the watchers that wait for the outcome's bytes. */
+  /** None unless a watcher holds them. */
+  pieces: readonly Piece[];
+  readonly #bytes: number;
+  /** The maker of the update, and the watchers that wait for the pieces. */
   #holders = 1;
-  /** Whose room the outcome uses. */
+  /** Whose room the pieces use. */
   #payer: Digest | undefined;
 
-  constructor(digest: Digest, outcome: Uint8Array, position: OrderPosition, patienceSeconds: number) {
+  constructor({ digest, pieces }: SharedResult, position: OrderPosition, patienceSeconds: number) {
     this.digest = digest;
-    this.#outcome = outcome;
+    // A result's own pieces lose their bytes when they leave the cache.
+    this.pieces = pieces.map((piece) => ({ digest: piece.digest, bytes: piece.bytes }));
+    this.#bytes = pieces.reduce((sum, { bytes }) => sum + bytes.length, 0);
     this.position = position;
     this.patienceSeconds = patienceSeconds;
   }
 
-  /** No bytes unless a watcher holds them. */
-  get outcome(): Uint8Array {
-    return this.#outcome;
-  }
-
-  /** Returns false if the outcome is not counted yet, and this caller has no room for it. */
+  /** Returns false if the pieces are not counted yet, and this caller has no room for them. */
   hold(caller: Digest, memory: Rooms): boolean {
-    if (this.#payer === undefined && !memory.take(caller, this.#outcome.length)) return false;
+    if (this.#payer === undefined && !memory.take(caller, this.#bytes)) return false;
     this.#payer ??= caller;
     this.#holders += 1;
     return true;
@@ -56,68 +65,58 @@ export class Update {
   release(memory: Rooms): void {
     this.#holders -= 1;
     if (this.#holders > 0) return;
-    if (this.#payer !== undefined) memory.add(this.#payer, -this.#outcome.length);
-    this.#outcome = NONE;
+    if (this.#payer !== undefined) memory.add(this.#payer, -this.#bytes);
+    this.pieces = [];
   }
 }
 
 interface Untold {
   readonly update: Update;
+  readonly sync: number;
   readonly isHolder: boolean;
 }
 
-/** The pushes of a feed, whose weights are counted from its start. */
-interface Stream {
-  readonly mac: Mac;
-  sent: number;
-  received: number;
-  wantsOutcomes: boolean;
-}
-
-/** The live queries of one connection, and what its client has yet to be told: one update for each query. */
+/** The live queries of one connection, and what its client has yet to be told. */
 export class Feed {
-  readonly name: string;
   readonly client: Digest;
   readonly caller: Digest;
+  readonly outlet: Outlet;
   readonly queries: Map<number, FeedQuery> = new Map();
-  /** Takes the next answer. With a stream, it takes all. */
-  wait: ClientRead | undefined;
-  /** Undefined for a client that gets only hints, and reads the outcomes. */
-  stream: Stream | undefined;
-  /** How many waits for hints have been answered. */
-  answered = 1;
+  carriesOutcomes = false;
+  /** The numbers of a barrier that the next push asks the client to order. */
+  barrier: readonly number[] = [];
+  /** Whether the last push has announced a long silence. */
   waitsLong = false;
-  /** The tick of the last wait or answer. */
+  /** The tick of the last push. */
   since: number;
   readonly #memory: Rooms;
-  readonly #untold = new Map<FeedQuery, Untold>();
+  /** Oldest first. */
+  readonly #untold = new Map<FeedQuery, readonly Untold[]>();
 
   /** `memory` counts the outcomes that wait. */
-  constructor(name: string, owner: Pick<Feed, "client" | "caller">, since: number, memory: Rooms) {
-    this.name = name;
+  constructor(owner: Pick<Feed, "client" | "caller" | "outlet">, since: number, memory: Rooms) {
     this.client = owner.client;
     this.caller = owner.caller;
+    this.outlet = owner.outlet;
     this.since = since;
     this.#memory = memory;
   }
 
   get hasNews(): boolean {
-    return this.#untold.size > 0;
+    return this.#untold.size > 0 || this.barrier.length > 0;
   }
 
-  /** Whether the client takes a further answer now. */
-  get isReady(): boolean {
-    const { wait, stream } = this;
-    return wait !== undefined && (stream === undefined || stream.sent - stream.received < PUSH_WINDOW);
-  }
-
-  /** Returns false if the update replaces one that the client has not got. */
+  /**
+   * Returns false if the client has yet to get an earlier update. The feed that carries outcomes skips that one. Any
+   * other keeps its hint, so that it can confirm whichever update the carrier has sent.
+   */
   add(query: FeedQuery, update: Update): boolean {
-    const isFurther = !this.#release(query);
-    // The client reads its first outcome.
-    const needsOutcome = this.stream?.wantsOutcomes === true && query.digest !== "";
-    this.#untold.set(query, { update, isHolder: needsOutcome && update.hold(this.caller, this.#memory) });
-    return isFurther;
+    const earlier = this.#release(query);
+    const isHolder = this.carriesOutcomes && update.hold(this.caller, this.#memory);
+    const skips = this.carriesOutcomes || earlier.at(-1)?.isHolder === true;
+    const kept = skips ? [] : earlier.slice(-LIVE_LIMITS.skippedHints);
+    this.#untold.set(query, [...kept, { update, sync: query.sync, isHolder }]);
+    return earlier.length === 0;
   }
 
   remove(query: FeedQuery): void {
@@ -126,45 +125,48 @@ export class Feed {
     this.queries.delete(query.id);
   }
 
-  /** The next answer, which may have no hints. */
-  takeAnswer(isCrowded: boolean): CertifiedRead {
-    const { stream } = this;
-    if (stream === undefined) {
-      this.answered += 1;
-      return encodeWaitAnswer(this.#takeHints(Number.POSITIVE_INFINITY), isCrowded);
-    }
-    this.waitsLong = isCrowded;
-    const push = encodePush({ isCrowded, hints: this.#takeHints(PUSHED_HINTS_MAX) }, stream.sent, stream.mac);
-    stream.sent += weightOf(push);
-    return push;
+  /** The next push, which may have no hints. */
+  takePush(isCrowded: boolean): Push {
+    const { barrier } = this;
+    this.barrier = [];
+    this.waitsLong = isCrowded && this.outlet.waitsLong;
+    return { isCrowded: this.waitsLong, barrier, hints: this.#takeHints() };
   }
 
-  /** Returns whether the query had an update. */
-  #release(query: FeedQuery): boolean {
-    const untold = this.#untold.get(query);
-    if (untold?.isHolder === true) untold.update.release(this.#memory);
-    return untold !== undefined;
+  /** Returns the query's updates. Only the last can hold pieces. */
+  #release(query: FeedQuery): readonly Untold[] {
+    const untold = this.#untold.get(query) ?? [];
+    const last = untold.at(-1);
+    if (last?.isHolder === true) last.update.release(this.#memory);
+    return untold;
   }
 
-  #takeHints(countMax: number): PushedHint[] {
-    const hints: PushedHint[] = [];
-    let bytes = 0;
-    for (const [query, { update, isHolder }] of this.#untold) {
-      if (hints.length === countMax || bytes >= PUSH_WINDOW) break;
-      const { digest, position, patienceSeconds } = update;
-      const outcome = isHolder ? update.outcome : NONE;
-      hints.push({
-        id: query.id,
-        digest,
-        seq: position.seq,
-        entry: position.entry,
-        patienceSeconds,
-        outcome,
-      });
-      bytes += outcome.length;
+  #takeHints(): Hint[] {
+    const hints: Hint[] = [];
+    let size = 0;
+    for (const [query, untold] of this.#untold) {
+      const { update, isHolder } = untold.at(-1) as Untold;
+      const pieces = isHolder ? missingPieces(update, query.held) : [];
+      const added = pieces.reduce((sum, { bytes }) => sum + bytes.length, 0);
+      if (hints.length + untold.length > this.outlet.hintsMax) break;
+      if (size > 0 && size + added > PUSH_WINDOW.bytes) break;
+      size += added;
+      for (const { index, digest } of pieces) query.held[index] = digest;
+      for (const each of untold) hints.push(hintOf(query.id, each, each.isHolder ? pieces : []));
       this.#release(query);
       this.#untold.delete(query);
     }
     return hints;
   }
+}
+
+function missingPieces({ pieces }: Update, held: readonly Digest[]): (Piece & { index: number })[] {
+  return pieces.flatMap(({ digest, bytes }, index) =>
+    bytes.length > 0 && digest !== held[index] ? { index, digest, bytes } : [],
+  );
+}
+
+function hintOf(id: number, { update, sync }: Untold, pieces: Hint["pieces"]): Hint {
+  const { digest, position, patienceSeconds } = update;
+  return { id, digest, seq: position.seq, entry: position.entry, sync, patienceSeconds, pieces };
 }

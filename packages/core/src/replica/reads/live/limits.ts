@@ -14,9 +14,6 @@ export const LIVE_LIMITS = {
   recentOperations: 4_096,
   /** A query that reads more entries, members and ranges runs again after every batch. */
   readsMax: 4_096,
-  /** Of a query's operations, none runs after those before it have counted this work, or given these bytes. */
-  joinedUnitsMax: 250_000,
-  joinedBytesMax: 2_097_152,
   unitsPerTick: 12_500,
   keyUnitsPerTick: 8_000,
   /** An account's further watchers of one operation have a pace of their own, and so have a user's. */
@@ -28,15 +25,20 @@ export const LIVE_LIMITS = {
   unitsAtOnce: 1_500,
   answersAtOnce: 64,
   pauseMicros: 1_000,
-  /** A wait without hints is answered after this many ticks, which shows the client that its feed works. */
+  /** A feed gets a push without hints after this many ticks, which shows the client that it works. */
   waitTicks: 80,
-  /** A replica with more feeds than this answers more rarely, if their clients accept long waits. */
+  /** A replica with more feeds than this does that more rarely. */
   manyFeeds: 128,
   longWaitTicks: 300,
-  /** A feed ends if its client has not waited for this many ticks. */
-  abandonedTicks: 200,
-  /** A feed also ends if its window of pushes has been full for this many ticks. */
+  /** A feed ends if its window has been full for this many ticks, beside the time of its bytes on the slowest link. */
   unreadTicks: 1_200,
+  /** The earlier hints of a query that wait for a feed which carries no outcomes. */
+  skippedHints: 15,
+  /** A barrier for syncs is ordered if its poll takes this many ticks. */
+  pollTicks: 8,
+  /** After this many ticks without that barrier, twice as many clients are asked to order it, up to the limit. */
+  orderTicks: 20,
+  orderingClientsMax: 16,
 } as const;
 
 /** The limits on memory, for `Rooms`. */

@@ -8,10 +8,10 @@ import { encodeOperation, OperationKind } from "../../../service/interface/opera
 import type { Service } from "../../../service/interface/service.ts";
 import { encodeJson, type Json } from "../../../service/values/canonical-json.ts";
 import { ReadRefusal } from "../../../wire/clients/client-reads.ts";
-import { decodeHints, encodeFeedRequest, type FeedChange } from "../../../wire/clients/live-messages.ts";
+import { FEED_ITEMS_MAX, type Push } from "../../../wire/clients/live-messages.ts";
 import { encodeOutcome } from "../../../wire/clients/reply.ts";
-import type { ClientRead } from "../../base/read-source.ts";
 import { OperationRunner } from "../../execution/operation-runner.ts";
+import type { Feed, Outlet } from "./feed.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { LiveFeeds } from "./live-feeds.ts";
 import { SharedResults } from "./shared-results.ts";
@@ -64,6 +64,11 @@ const plain = defineService({
 });
 const queryOf = (call: Json): Uint8Array => encodeOperation(OperationKind.Query, encodeJson(call));
 
+function outletOf(take: (push: Push) => void, end: Outlet["end"] = () => undefined): Outlet {
+  const prepare = (push: Push) => () => take(push);
+  return { isReady: true, unreadBytes: 0, hintsMax: FEED_ITEMS_MAX, waitsLong: true, prepare, end };
+}
+
 /** The feeds of a replica that has one client. */
 function bed(service: Service, uncountedCollections = false) {
   service.state.setFeatureLevel?.(NEWEST_FEATURE_LEVEL);
@@ -78,39 +83,27 @@ function bed(service: Service, uncountedCollections = false) {
   const feeds = new LiveFeeds({
     results,
     hash,
-    keyAgreement: undefined,
-    jobs: { certify() {} },
+    barriers: { polls: undefined, drawSecret: () => 0 },
     readerOf: (key) => runner.callerOf(key),
-    actsAs: () => true,
     isServing: () => true,
     position: () => ({ seq, entry: 0 }),
     slots: () => ({ first: seq, last: seq }),
     port: { setTimer() {} },
     outbox: { push: (effect) => void (effect.type === "answer" && effect.deliver()) },
   });
-  let answered = 0;
-  let waited = -1;
-  const request = (changes: FeedChange[], client = "alice"): void => {
-    const reply: ClientRead["reply"] = (outcome) => {
-      seen.refusal = typeof outcome === "number" ? outcome : 0;
-      if (typeof outcome === "number" || changes.length > 0) return;
-      answered += 1;
-      seen.hints += 1;
-      for (const { id, digest } of decodeHints(outcome.answer)) seen.digests.set(id, digest);
-    };
-    feeds.open({
-      client,
-      topic: 0,
-      request: encodeFeedRequest({ feed: "f".repeat(32), answered, changes }),
-      reply,
-    });
+  const take = ({ hints }: Push): void => {
+    seen.hints += hints.length;
+    for (const { id, digest } of hints) seen.digests.set(id, digest);
   };
-  const wait = (): void => {
-    while (waited < answered) {
-      waited = answered;
-      request([]);
-    }
-  };
+  const feed = feeds.open(
+    "alice",
+    outletOf(take, (refusal) => void Object.assign(seen, { refusal })),
+  ) as Feed;
+  const request = (added: { id: number; operation: Uint8Array }[]): void =>
+    feeds.change(
+      feed,
+      added.map(({ id, operation }) => ({ type: "add", id, sync: 0, operations: [operation], held: [] })),
+    );
   const execute = (name: string, write: Write): void => {
     service.apply(encodeJson([name, write]));
     seq += 1;
@@ -119,10 +112,8 @@ function bed(service: Service, uncountedCollections = false) {
     for (let slices = 0; slices < 9; slices += 1) {
       feeds.endPause();
       feeds.proceed();
-      wait();
     }
   };
-  wait();
   return { feeds, results, seen, request, execute };
 }
 
@@ -169,11 +160,9 @@ test.each([stored, plain])(
   },
 );
 
-test("a key's queries have limits of work and memory, no other key changes them, and they expire", () => {
+test("a key's queries have limits of work and memory, and their end frees the memory", () => {
   const { feeds, seen, request } = bed(stored.create());
   const operation = queryOf(["get", "a".repeat(3_900)]);
-  request([{ id: 0, operation }], "bob");
-  expect(seen.refusal).toBe(ReadRefusal.Unavailable);
   const room = Math.floor(
     (LIVE_LIMITS.keyBytesMax - LIVE_LIMITS.overheadBytes) / (LIVE_LIMITS.overheadBytes + operation.length),
   );
@@ -182,9 +171,15 @@ test("a key's queries have limits of work and memory, no other key changes them,
   expect(seen.runs).toBeLessThan(40);
   request([{ id: room, operation }]);
   expect(seen.refusal).toBe(ReadRefusal.Busy);
-  for (let tick = 0; tick < LIVE_LIMITS.abandonedTicks; tick += 1) feeds.tick();
-  request([{ id: 0, operation }]);
-  expect(seen.refusal).toBe(ReadRefusal.Unavailable);
+  expect([...feeds.audiences]).toEqual([]);
+  const next = feeds.open(
+    "alice",
+    outletOf(
+      () => undefined,
+      () => expect.unreachable(),
+    ),
+  ) as Feed;
+  feeds.change(next, [{ type: "add", id: 0, sync: 0, operations: [operation], held: [] }]);
 });
 
 test("outside the realm, a query follows a cache that commands keep current", () => {
@@ -205,27 +200,27 @@ test("outside the realm, a query follows a cache that commands keep current", ()
   expect(seen.digests.get(0)).toBe(hash(encodeOutcome({ ok: true, result: encodeJson(1) })));
 });
 
-test("a replica with many feeds offers long waits, and keeps only those waiting that accept them", () => {
+test("a replica with many feeds announces long silences, and keeps them", () => {
   const { feeds } = bed(stored.create());
-  const offers = new Map<number, boolean>();
-  const wait = (id: number, answered: number, waitsLong = false): void =>
-    feeds.open({
-      client: `client ${id}`,
-      topic: 0,
-      request: encodeFeedRequest({ feed: "f".repeat(32), answered, changes: [], waitsLong }),
-      reply: (outcome) => void offers.set(id, typeof outcome === "object" && outcome.question.length > 0),
-    });
-  for (let id = 1; id <= LIVE_LIMITS.manyFeeds; id += 1) wait(id, 0);
-  expect([offers.get(1), offers.get(LIVE_LIMITS.manyFeeds)]).toEqual([false, true]);
-  offers.clear();
-  wait(1, 1);
-  wait(2, 1, true);
-  const tick = (): void => {
+  const pushes: [tick: number, isCrowded: boolean][] = [];
+  let tick = 0;
+  feeds.open(
+    "first",
+    outletOf(({ isCrowded }) => pushes.push([tick, isCrowded])),
+  );
+  for (let id = 0; id < LIVE_LIMITS.manyFeeds; id += 1)
+    feeds.open(
+      `client ${id}`,
+      outletOf(() => undefined),
+    );
+  const { waitTicks, longWaitTicks } = LIVE_LIMITS;
+  for (tick = 1; tick <= waitTicks + longWaitTicks; tick += 1) {
     feeds.tick();
+    feeds.endPause();
     feeds.proceed();
-  };
-  for (let count = 1; count < LIVE_LIMITS.longWaitTicks; count += 1) tick();
-  expect([...offers.keys()]).toEqual([1]);
-  tick();
-  expect([...offers.keys()]).toEqual([1, 2]);
+  }
+  expect(pushes).toEqual([
+    [waitTicks, true],
+    [waitTicks + longWaitTicks, true],
+  ]);
 });

@@ -1,5 +1,6 @@
 import { Counts } from "../../../kernel/counts.ts";
 import { DIGEST_BYTES, type Digest } from "../../../kernel/ids.ts";
+import { NEEDS_SLOT } from "../../../wire/clients/live-messages.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { Caller } from "../../execution/invocation/caller-reads.ts";
 import { LIVE_LIMITS } from "./limits.ts";
@@ -81,8 +82,14 @@ export class LiveRuns<Query extends Watcher> {
   /** A watcher begins among those that agree in nothing. A run that reads its caller moves it on. */
   add(watcher: Query): void {
     this.#crowds.add(watcher);
-    const result = this.#place(watcher, 0, FIRST_UNITS)?.result;
-    if (result !== undefined) this.#tell([watcher], result, 0);
+    this.#place(watcher, 0, FIRST_UNITS);
+    this.#tellNewcomer(watcher);
+  }
+
+  /** Tells the watcher its result, even if that has not changed: at once if it is current, or else after its run. */
+  tellAgain(watcher: Query): void {
+    watcher.digest = "";
+    this.#tellNewcomer(watcher);
   }
 
   remove(watcher: Query): void {
@@ -160,8 +167,7 @@ export class LiveRuns<Query extends Watcher> {
     for (const watcher of moved) {
       const placed = this.#place(watcher, result.parts, result.units + sendUnitsOf(result));
       if (placed !== undefined) this.#counts.label(placed, result.functionName);
-      const other = placed?.result;
-      if (other !== undefined && other.name !== result.name) this.#tell([watcher], other, 0);
+      if (placed?.name !== result.name) this.#tellNewcomer(watcher);
     }
     const audience = this.#byName.get(result.name + crowd);
     if (audience === undefined) return [];
@@ -201,6 +207,17 @@ export class LiveRuns<Query extends Watcher> {
     this.#byName.set(name + crowd, audience);
     this.#schedule.add(audience, units);
     return audience;
+  }
+
+  #tellNewcomer(watcher: Query): void {
+    const audience = this.#byWatcher.get(watcher);
+    const result = audience?.result;
+    if (audience === undefined || result === undefined || result.digest === watcher.digest) return;
+    if (result.digest === NEEDS_SLOT || result.pieces.every(({ bytes }) => bytes.length > 0))
+      return void this.#tell([watcher], result, 0);
+    // The bytes have left the cache, and only another run makes them.
+    audience.onOutdated();
+    this.#options.results.release(result, audience);
   }
 
   #tell(watchers: Iterable<Query>, result: SharedResult, intervalTicks: number): number {

@@ -3,9 +3,9 @@ import type { Digest } from "../../../kernel/ids.ts";
 import { type Parameters, reliesOnRealm } from "../../../parameters.ts";
 import type { Service } from "../../../service/interface/service.ts";
 import { WORK, type WorkMeter } from "../../../service/values/work.ts";
-import { joinedDigest } from "../../../wire/clients/joined-digest.ts";
+import { BEYOND_LIMITS, JOINED_MAX, joinedDigest } from "../../../wire/clients/joined-digest.ts";
 import { NEEDS_SLOT } from "../../../wire/clients/live-messages.ts";
-import { decodeOutcome, encodeOutcome, type Outcome, OutcomeCode } from "../../../wire/clients/reply.ts";
+import { decodeOutcome, encodeOutcome, type Outcome } from "../../../wire/clients/reply.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { type Caller, CallerPart, textOfParts } from "../../execution/invocation/caller-reads.ts";
 import type { OperationRunner } from "../../execution/operation-runner.ts";
@@ -20,11 +20,6 @@ const CACHED_READ_BYTES = 1_024;
 const NO_BYTES = new Uint8Array(0);
 /** The work of finding the result of one among several operations. */
 const PIECE_UNITS = 5;
-const BEYOND_LIMITS = encodeOutcome({
-  ok: false,
-  code: OutcomeCode.ResultTooLarge,
-  text: `the pages of a live list may have ${LIVE_LIMITS.joinedBytesMax} bytes and ${LIVE_LIMITS.joinedUnitsMax} units of work together`,
-});
 
 /** A query of one key. Its operations run in one state. */
 export interface AskedQuery {
@@ -250,7 +245,7 @@ export class SharedResults {
     const pieces: Piece[] = [];
     let bytes = 0;
     for (const operation of operations) {
-      if (joined.countedUnits >= LIVE_LIMITS.joinedUnitsMax || bytes >= LIVE_LIMITS.joinedBytesMax) break;
+      if (joined.countedUnits >= JOINED_MAX.units || bytes >= JOINED_MAX.bytes) break;
       const runs = this.#runs;
       const source = this.#resultOf({ client, operation, subject: hash(operation) }, caller);
       source.followers.add(joined);

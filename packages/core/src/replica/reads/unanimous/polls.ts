@@ -22,7 +22,10 @@ export interface PollsOptions {
   readonly hasReached: (position: OrderPosition) => boolean;
 }
 
+type Asker = "gateway" | "feeds";
+
 interface OpenPoll {
+  readonly serial: number;
   readonly done: OnPolled;
   readonly answered: Set<ReplicaId>;
   /** The latest position that has been named. */
@@ -39,19 +42,22 @@ export class Polls {
   readonly #options: PollsOptions;
   readonly #runs: RunBarriers;
   #serial = 0;
-  #open: OpenPoll | null = null;
+  readonly #open = new Map<Asker, OpenPoll>();
 
   constructor(options: PollsOptions, runs: RunBarriers) {
     this.#runs = runs;
     this.#options = options;
   }
 
-  /** Begins a poll, and abandons the previous one. */
+  /** Begins a poll for the gateway, and abandons its previous one. */
   start(done: OnPolled): void {
-    this.#serial += 1;
-    this.#open = this.#checkOwnRun() ? { done, answered: new Set(), position: START } : null;
-    this.#options.port.broadcast(new Poll({ askerRun: this.#options.runId, serial: this.#serial }));
-    this.proceed();
+    const { outbox } = this.#options;
+    this.#start("gateway", (position) => outbox.push({ type: "answer", deliver: () => done(position) }));
+  }
+
+  /** The same for the replica's feeds. `done` is called within an event, when the state has reached the barrier. */
+  startForFeeds(done: () => void): void {
+    this.#start("feeds", done);
   }
 
   /** The runs that an ordered barrier must name before a poll can end. */
@@ -73,25 +79,34 @@ export class Polls {
   onAnswer(from: ReplicaId, answer: PollAnswer): void {
     if (answer.askerRun !== this.#options.runId) return;
     if (!this.#runs.check(from, answer.run)) return;
-    const open = this.#open;
-    if (open === null || answer.serial !== this.#serial) return;
-
-    open.answered.add(from);
-    if (isBefore(open.position, answer)) open.position = { seq: answer.seq, entry: answer.entry };
+    for (const open of this.#open.values()) {
+      if (answer.serial !== open.serial) continue;
+      open.answered.add(from);
+      if (isBefore(open.position, answer)) open.position = { seq: answer.seq, entry: answer.entry };
+    }
     this.proceed();
   }
 
-  /** Ends the poll if all peers have answered and the replica has executed that far. */
+  /** Ends a poll if all peers have answered and the replica has executed that far. */
   proceed(): void {
-    const open = this.#open;
-    if (open === null || open.answered.size < this.#options.faults.n - 1) return;
-    const last = this.#options.lastEntry();
-    if (last === null || !this.#options.hasReached(open.position)) return;
+    if (this.#open.size === 0) return;
+    const { faults, lastEntry, hasReached } = this.#options;
+    for (const [asker, { answered, position, done }] of this.#open) {
+      const last = lastEntry();
+      if (answered.size < faults.n - 1 || last === null || !hasReached(position)) continue;
+      this.#open.delete(asker);
+      // The own position follows the barriers that have named the runs.
+      done(isBefore(last, position) ? position : last);
+    }
+  }
 
-    this.#open = null;
-    // The own position follows the barriers that have named the runs.
-    const position = isBefore(last, open.position) ? open.position : last;
-    this.#options.outbox.push({ type: "answer", deliver: () => open.done(position) });
+  #start(asker: Asker, done: OnPolled): void {
+    this.#serial += 1;
+    const serial = this.#serial;
+    if (this.#checkOwnRun()) this.#open.set(asker, { serial, done, answered: new Set(), position: START });
+    else this.#open.delete(asker);
+    this.#options.port.broadcast(new Poll({ askerRun: this.#options.runId, serial }));
+    this.proceed();
   }
 
   #checkOwnRun(): boolean {

@@ -17,6 +17,13 @@ export function namesRuns(operation: Uint8Array): boolean {
   return operation[0] === OperationKind.Barrier && operation.length > 1;
 }
 
+/** None unless the request is such a barrier. */
+export function numbersOfBarrier(request: Request): readonly number[] {
+  const operation = request.firstKind === OperationKind.Barrier && request.soleOperation;
+  if (!operation || !namesRuns(operation)) return [];
+  return unlessMalformed(() => numbers.read(new Reader(operation.subarray(1)))) ?? [];
+}
+
 /**
  * A member that restarts forgets what it has executed. Its word on the present therefore counts only at a
  * replica that has executed a barrier that names the member's run.
@@ -34,12 +41,11 @@ export class RunBarriers {
   }
 
   onExecuted(request: Request): void {
-    const operation = request.firstKind === OperationKind.Barrier && request.soleOperation;
-    if (!operation || !namesRuns(operation)) return;
+    const runIds = numbersOfBarrier(request);
+    if (runIds.length === 0) return;
 
-    const runIds = new Set(unlessMalformed(() => numbers.read(new Reader(operation.subarray(1)))));
     for (const [member, runId] of this.awaited) {
-      if (!runIds.has(runId)) continue;
+      if (!runIds.includes(runId)) continue;
       this.awaited.delete(member);
       this.#named.set(member, runId);
     }
