@@ -85,7 +85,7 @@ export class TraceText {
 
   #message({ instance, kind, slot, role, fields }: Transmission): string {
     // A complaint travels outside the instance that it is about, and any replica may relay it.
-    const { instance: about, signer, view = fields.to, digest } = fields;
+    const { instance: about, signer, to, view = to, digest } = fields;
     const words = [`${this.#instance(typeof about === "number" ? about : instance)}${kind}`];
     if (typeof view === "number") words.push(`view=${view}`);
     if (slot !== null) words.push(`slot=${slot}`);
