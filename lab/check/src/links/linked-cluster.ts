@@ -4,6 +4,7 @@ import type { FullOptions } from "@destiny/client/calls/connect-options";
 import type { CertifiedUser } from "@destiny/client/users/certified-user";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { Digest, Micros, ReplicaId } from "@destiny/core/kernel/ids";
+import { present } from "@destiny/core/kernel/invariant";
 import { KeyValue } from "@destiny/core/key-value/key-value";
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
 import type { Driven } from "@destiny/core/replica/machine/driven";
@@ -74,6 +75,10 @@ export class LinkedCluster extends ReplicaCluster<Service> {
     this.#pools.push(pool);
     this.clients.push(client);
     return client.calls;
+  }
+
+  linksOf(client: Client): SimulatedLinks {
+    return present(this.#pools[this.clients.indexOf(client)], "a client of this cluster");
   }
 
   serves(self: ReplicaId): boolean {

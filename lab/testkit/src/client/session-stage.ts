@@ -53,8 +53,11 @@ export class SessionStage {
   readonly reports: { replica: ReplicaId; misbehaviour: Misbehaviour }[] = [];
   readonly client: string;
   now: Micros = 1_000_000;
+  /** Whether the clock of the client's line stands while time passes. */
+  isReceiving = false;
   /** How often the session's timer has fired. */
   ticks = 0;
+  #stood: Micros = 0;
   #wakeAt: Micros = Number.POSITIVE_INFINITY;
   #jobs: ProofJob[] = [];
   /** The call with ticket 1 is the first. */
@@ -159,13 +162,18 @@ export class SessionStage {
   pass(millis: number): void {
     const end = this.now + millis * MILLI;
     while (this.#wakeAt <= end) {
-      this.now = Math.max(this.now, this.#wakeAt);
+      this.#passTo(Math.max(this.now, this.#wakeAt));
       this.#wakeAt = Number.POSITIVE_INFINITY;
       this.session.tick(this.now);
       this.ticks += 1;
       if (this.#wakeAt <= this.now) throw new Error("the session's timer is due again at once");
     }
-    this.now = end;
+    this.#passTo(end);
+  }
+
+  #passTo(now: Micros): void {
+    if (this.isReceiving) this.#stood += now - this.now;
+    this.now = now;
   }
 
   /** What was sent since the last call. */
@@ -218,6 +226,7 @@ export class SessionStage {
       dial: (replica) => void this.dialled.push(replica),
       send: (to, bytes) => void this.sent.push({ to, message: decodeClientMessage(bytes, digestOf) }),
       verify: (job) => void this.#jobs.push(job),
+      stoodMicros: () => this.#stood,
       wake: (at) => {
         this.#wakeAt = at;
       },

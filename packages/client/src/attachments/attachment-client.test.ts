@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { REAL_TIMING } from "@destiny/system/time/running-time";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
+import { Line } from "../links/line.ts";
 import { AttachmentClient, type TransferOptions } from "./attachment-client.ts";
 import { contentOfBytes } from "./content.ts";
 import { CHUNK_BYTES, type ObjectName, ObjectVerifier, pieceCount } from "./object.ts";
@@ -33,6 +34,7 @@ class Bed {
   readonly requests: (TransferRequest & { replica: number })[] = [];
   readonly lifetime = new AbortController();
   readonly barrier = vi.fn(async () => ({ seq: 9, entry: 1 }));
+  readonly line = new Line();
   conducts: Conduct[] = [];
   epoch = 0;
 
@@ -48,7 +50,7 @@ class Bed {
   readonly client = new AttachmentClient({
     timing: REAL_TIMING,
     lifetime: this.lifetime.signal,
-    transfers: new Transfers("c".repeat(32), KEY, this.exchange),
+    transfers: new Transfers("c".repeat(32), KEY, this.exchange, this.line),
     order: () => [0, 1, 2, 3],
     epoch: () => this.epoch,
     faulty: () => 1,
@@ -177,8 +179,8 @@ test("many transfers wait for a silent replica only once, and later ones leave i
 });
 
 test.each([
-  { slow: 1, seconds: 7 },
-  { slow: 4, seconds: 70 },
+  { slow: 1, seconds: 10 },
+  { slow: 4, seconds: 80 },
 ])("a download leaves a replica that answers just in time, unless all do: %j", async ({ slow, seconds }) => {
   const bed = new Bed();
   const bytes = randomBytes(50 * CHUNK_BYTES);
@@ -188,6 +190,35 @@ test.each([
   bed.conducts = Array(slow).fill(late);
   expect(bytes.equals(await settled(bed.download(name)))).toBe(true);
   expect(performance.now() - start).toBeLessThan(1_000 * seconds);
+});
+
+test("on a link of 400 kbit/s, a download changes its replica and fetches no piece twice", async () => {
+  const bed = new Bed();
+  const bytes = randomBytes(16 * CHUNK_BYTES);
+  const name = await bed.upload(bytes);
+  let freeAt = 0;
+  const thin: Conduct = (honest) => {
+    const answer = honest();
+    freeAt = Math.max(freeAt, performance.now()) + answer.length / 50;
+    return new Promise((resolve) => setTimeout(resolve, freeAt - performance.now(), answer));
+  };
+  bed.conducts = Array(4).fill(thin);
+  bed.requests.length = 0;
+  expect(bytes.equals(await settled(bed.download(name)))).toBe(true);
+  expect(new Set(bed.requests.map(({ replica }) => replica)).size).toBeGreaterThan(1);
+  expect(bed.requests.reduce((sum, { count }) => sum + count, 0)).toBe(pieceCount(bytes.length));
+});
+
+test("a download waits for an answer that is behind other bytes", async () => {
+  const bed = new Bed();
+  const name = await bed.upload(Buffer.from("Ann"));
+  const arrivals = setInterval(() => bed.line.onBytes(bed, 5_000, true), 100);
+  bed.conducts = Array(4).fill(
+    ((honest) => new Promise((resolve) => setTimeout(resolve, 20_000, honest()))) as Conduct,
+  );
+  bed.requests.length = 0;
+  expect(String(await settled(bed.download(name)).finally(() => clearInterval(arrivals)))).toBe("Ann");
+  expect(bed.requests).toHaveLength(1);
 });
 
 test("a refusal needs n − f replicas, and no other that serves", async () => {

@@ -18,6 +18,9 @@ import { type ReadableObject, TransferError, type Transfers } from "./transfers.
 /** The pauses before each question whether an attachment is available. Then another replica gets the bytes. */
 const POLL_MILLIS = [0, 15, 30, 60, 120, 250, 500, 1_000];
 
+/** A download takes so many further pieces from a slow replica, which on a slow link would otherwise travel twice. */
+const LATE_PIECES_MAX = 3;
+
 /** How far an upload or a download is. The bytes of a sealed attachment are counted as they are stored. */
 interface TransferProgress {
   readonly bytes: number;
@@ -120,22 +123,24 @@ export class AttachmentClient {
     const rounds = new ReplicaRounds(this.#port, this.#suspects, limits);
     const verifier = new ObjectVerifier(name);
     let from = 0;
+    let lateFrom = Number.POSITIVE_INFINITY;
     async function* remaining(replica: ReplicaId): AsyncGenerator<Uint8Array> {
-      const attempt = { ...rounds.attempt, verifier };
+      const attempt = { ...rounds.attempt, verifier, isEnding: () => from >= lateFrom };
       if (from === 0 && first > 1) yield* transfers.get(replica, name, { ...attempt, until: 1 });
       yield* transfers.get(replica, name, { ...attempt, from, until });
     }
     for (;;) {
       const replica = await rounds.next();
-      let isLate = false;
-      const rate = { ...rounds.rate, onLate: () => (isLate = true) };
+      lateFrom = Number.POSITIVE_INFINITY;
+      const rate = { ...rounds.rate, onLate: () => (lateFrom = Math.min(lateFrom, from)) };
       try {
         for await (const piece of atMinimumRate(replica, remaining(replica), rate)) {
           yield [from, piece];
           from = Math.max(from + 1, first);
           rounds.onProgress();
-          if (isLate && from < until - 1) throw new TransferError(replica, "slow");
+          if (from > lateFrom + LATE_PIECES_MAX && from < until - 1) break;
         }
+        if (from >= lateFrom && from < until) throw new TransferError(replica, "slow");
         return void this.#suspects.delete(replica);
       } catch (error) {
         rounds.onFailure(replica, error);

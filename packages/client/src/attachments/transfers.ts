@@ -74,6 +74,8 @@ export interface Attempt {
   readonly signal?: AbortSignal | undefined;
   /** The time for each answer. */
   readonly patienceMillis?: number;
+  /** Once this is true, the transfer ends with the answers that it has asked for. */
+  readonly isEnding?: () => boolean;
 }
 
 /** An object whose content can be read again. */
@@ -189,7 +191,7 @@ export class Transfers {
         const reached = run.next?.(answer) ?? answer.first + answer.count;
         asked = Math.max(asked, reached);
         const limit = Math.min(end, reached + window.chunks / shared.runs);
-        while (asked < limit) ask(window.piecesPerRequest);
+        while (asked < limit && run.isEnding?.() !== true) ask(window.piecesPerRequest);
         yield answer;
       }
     } finally {

@@ -163,6 +163,7 @@ export class Client {
       links: this.#pool,
       isRelayed: !(pool instanceof LinkPool),
       timing: this.timing,
+      line: this.line,
       proofs: proofs ?? undefined,
       first,
       home: () => this.coordinator,

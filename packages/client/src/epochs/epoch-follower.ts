@@ -1,4 +1,5 @@
 import { DecodeError } from "@destiny/core/wire/reader";
+import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 import type { ClusterDescription } from "../cluster-description.ts";
 import { EpochChain } from "./epoch-chain.ts";
 import type { EpochPage } from "./epoch-page.ts";
@@ -8,7 +9,16 @@ import { HandoverError } from "./errors.ts";
 const PAGE_TIMEOUT_MILLIS = 10_000;
 
 /** Asks one machine, which need not be trusted, for the handovers after an epoch. */
-export type PageSource = (after: number, signal: AbortSignal) => Promise<EpochPage>;
+export interface PageSource {
+  (after: number, signal: AbortSignal): Promise<EpochPage>;
+  /** The clock of the client's line, which stands while the page or other bytes arrive. */
+  readonly line?: Timing | undefined;
+}
+
+/** Takes the bytes of a page as they arrive. */
+export interface PageLine extends Timing {
+  onBytes(connection: object, bytes: number, isUnfinished: boolean): void;
+}
 
 /**
  * An object that holds replica ids, which may change with the epoch. Listeners share links, so `leave` is
@@ -177,6 +187,6 @@ export function fetchPageWithTimeout(
   after: number,
   abort: AbortController,
 ): Promise<EpochPage> {
-  const late = setTimeout(() => abort.abort(), PAGE_TIMEOUT_MILLIS);
-  return source(after, abort.signal).finally(() => clearTimeout(late));
+  const late = (source.line ?? REAL_TIMING).inBackground(PAGE_TIMEOUT_MILLIS, () => abort.abort());
+  return source(after, abort.signal).finally(() => late.stop());
 }

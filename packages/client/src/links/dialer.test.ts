@@ -3,8 +3,8 @@ import { FakeReplica } from "@destiny/testkit/client/fake-replica";
 import { afterAll, afterEach, beforeAll, expect, test, vi } from "vitest";
 import { Dialer } from "./dialer.ts";
 import { handshakeQueueOf } from "./handshake-queue.ts";
-import type { OpenSocket } from "./open-socket.ts";
 import { Line } from "./line.ts";
+import type { OpenSocket } from "./open-socket.ts";
 import { clientContext } from "./open-tls.ts";
 
 const replica = await FakeReplica.listen(0);
@@ -28,7 +28,7 @@ beforeAll(() => {
   setInterval(runningMillis, 250);
 });
 
-function dial(idle: boolean, open?: OpenSocket) {
+function dial(idle: boolean, open?: OpenSocket, line = new Line()) {
   const openSocket = open && vi.fn(open);
   const link = {
     idle,
@@ -38,10 +38,7 @@ function dial(idle: boolean, open?: OpenSocket) {
     late: vi.fn(),
     closed: vi.fn(),
   };
-  const dialer = new Dialer(
-    { address: replica.address, context: clientContext(), line: new Line(), openSocket },
-    link,
-  );
+  const dialer = new Dialer({ address: replica.address, context: clientContext(), line, openSocket }, link);
   dialers.push(dialer);
   dialer.start();
   return link;
@@ -64,6 +61,18 @@ test("an idle link waits for another's handshake, and a link with a call does no
   links[2].idle = false;
   await vi.advanceTimersByTimeAsync(50);
   expect(attempts()).toEqual([1, 0, 1, 1]);
+});
+
+test("the time for a welcome grows with the bytes that arrive on other links", async () => {
+  const line = new Line();
+  const link = dial(false, hang, line);
+  for (let second = 0; second < 20; second += 1) {
+    line.onBytes(line, 8_000, true);
+    await vi.advanceTimersByTimeAsync(1000);
+  }
+  expect(link.closed).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(5100);
+  expect(link.closed).toHaveBeenCalledOnce();
 });
 
 test("after a timeout, an idle link waits long, or until a call comes", async () => {

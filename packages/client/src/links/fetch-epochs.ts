@@ -1,4 +1,3 @@
-import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { encodeFrame, FrameParser } from "@destiny/core/wire/frame-parser";
 import { DecodeError } from "@destiny/core/wire/reader";
@@ -11,8 +10,9 @@ import {
   readEpochPage,
 } from "../epochs/epoch-page.ts";
 import { OtherCertificateError } from "../epochs/errors.ts";
+import type { Line } from "./line.ts";
 import type { Target } from "./open-socket.ts";
-import { clientContext, fingerprintOf, openTls, type TlsAttempt } from "./open-tls.ts";
+import { fingerprintOf, openTls, type TlsAttempt, tlsOptionsFor } from "./open-tls.ts";
 
 /** Options of {@link fetchEpochPage}. */
 export interface FetchEpochsOptions extends TlsAttempt {
@@ -23,6 +23,8 @@ export interface FetchEpochsOptions extends TlsAttempt {
    * the machine's report can be trusted only with this check.
    */
   readonly fingerprint?: string | undefined;
+  /** Counts the bytes that arrive. */
+  readonly line?: Line | undefined;
 }
 
 /**
@@ -31,12 +33,7 @@ export interface FetchEpochsOptions extends TlsAttempt {
  * {@link OtherCertificateError}, `DecodeError`, an error of the network, or the signal's reason.
  */
 export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Promise<EpochPage> {
-  const tls = {
-    secureContext: clientContext(),
-    ALPNProtocols: [EPOCH_PROTOCOL],
-    rejectUnauthorized: false,
-    ...(isIP(address.host) === 0 && { servername: address.host }),
-  };
+  const tls = tlsOptionsFor(address.host, [EPOCH_PROTOCOL]);
   return new Promise<string>((resolve, reject) => {
     openTls(address, tls, options, {
       failed: reject,
@@ -45,7 +42,10 @@ export function fetchEpochPage(address: Target, options: FetchEpochsOptions): Pr
   }).then(readEpochPage);
 }
 
-function requestPage(socket: TLSSocket, { after, fingerprint, signal }: FetchEpochsOptions): Promise<string> {
+function requestPage(
+  socket: TLSSocket,
+  { after, fingerprint, signal, line }: FetchEpochsOptions,
+): Promise<string> {
   const abort = (): void => void socket.destroy(signal.reason);
   signal.addEventListener("abort", abort, { once: true });
   return new Promise<string>((resolve, reject) => {
@@ -55,6 +55,7 @@ function requestPage(socket: TLSSocket, { after, fingerprint, signal }: FetchEpo
     const parser = new FrameParser(PAGE_BYTES_MAX, (frame) => resolve(new TextDecoder().decode(frame)));
     socket.on("data", (chunk: Buffer) => {
       if (!parser.push(chunk)) reject(new DecodeError("the answer is no list of epochs"));
+      line?.onBytes(socket, chunk.length, parser.pendingBytes > 0);
     });
     socket.setNoDelay(true);
     socket.write(encodeFrame(new Writer(QUESTION_BYTES).u32(after).finish()));

@@ -13,7 +13,8 @@ test.each([
   { name: "a message without an answer", echoes: true, sends: true, events: [4, 24, 44] },
   { name: "a message to a silent replica", echoes: false, sends: true, events: [4, "fails at 18"] },
   { name: "an idle link to a silent replica", echoes: false, sends: false, events: [20, "fails at 34"] },
-])("$name has heartbeats at the seconds $events", ({ tick, echoes, sends, events }) => {
+  { name: "a link behind 20 s of other bytes", stood: 20_000, sends: true, events: [20, 24, "fails at 38"] },
+])("$name has heartbeats at the seconds $events", ({ tick, echoes, sends, stood = 0, events }) => {
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   const seen: unknown[] = [];
@@ -25,7 +26,12 @@ test.each([
     seen.push(`fails at ${Date.now() / 1000}`);
     heartbeat.stop();
   };
-  const heartbeat = new Heartbeat({ write }, fail, { stoodMillis: 0 }, tick);
+  const line = {
+    get stoodMillis() {
+      return Math.min(Date.now(), stood);
+    },
+  };
+  const heartbeat = new Heartbeat({ write }, fail, line, tick);
   if (sends) heartbeat.onSent();
   vi.advanceTimersByTime(60_000);
   expect(seen).toEqual(events);

@@ -1,6 +1,7 @@
 import { Random } from "@destiny/core/kernel/random";
 import { LEAST_BYTES_PER_SECOND } from "@destiny/core/wire/clients/least-rate";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { fetchPageWithTimeout, type PageSource } from "../epochs/epoch-follower.ts";
 import { Line, longestWaitMillis } from "./line.ts";
 
 beforeEach(() => void vi.useFakeTimers());
@@ -89,6 +90,20 @@ test("under any traffic, the clock never goes back, and a wait keeps its bound",
     expect(waited(4_000, traffic)).toBeLessThan(longestWaitMillis(4_000) + STEP_MILLIS);
     expect(wentBack).toBe(false);
   }
+});
+
+test("the time for a page of handovers grows with the bytes that arrive", () => {
+  const line = new Line();
+  const abort = new AbortController();
+  const source: PageSource = () => new Promise(() => undefined);
+  void fetchPageWithTimeout(Object.assign(source, { line }), 0, abort);
+  for (let second = 0; second < 30; second += 1) {
+    line.onBytes(CONNECTIONS[0], LEAST_BYTES_PER_SECOND, true);
+    vi.advanceTimersByTime(1_000);
+  }
+  expect(abort.signal.aborted).toBe(false);
+  vi.advanceTimersByTime(10_100);
+  expect(abort.signal.aborted).toBe(true);
 });
 
 test("a countdown that was lengthened can be stopped", () => {

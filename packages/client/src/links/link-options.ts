@@ -1,10 +1,10 @@
-import { isIP } from "node:net";
 import type { ConnectionOptions, SecureContext } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { ReplicaAddress } from "../cluster-description.ts";
 import { CLIENT_PROTOCOLS } from "./client-protocols.ts";
 import type { Line } from "./line.ts";
 import type { OpenSocket } from "./open-socket.ts";
+import { tlsOptionsFor } from "./open-tls.ts";
 
 /** As `HandshakeQueue.enter`, for a link to this replica. */
 export type QueueHandshake = (replica: ReplicaId, start: () => void) => () => void;
@@ -38,12 +38,5 @@ export interface LinkOptions {
 
 /** The options of the link's TLS connections. */
 export function tlsOptionsOf({ address, context }: LinkOptions): ConnectionOptions {
-  const options: ConnectionOptions = {
-    secureContext: context,
-    ALPNProtocols: [...CLIENT_PROTOCOLS],
-    // The certificate is self-signed. The link authenticates the replica by the certificate's fingerprint.
-    rejectUnauthorized: false,
-  };
-  if (isIP(address.clientHost) === 0) options.servername = address.clientHost;
-  return options;
+  return { ...tlsOptionsFor(address.clientHost, CLIENT_PROTOCOLS), secureContext: context };
 }

@@ -141,12 +141,12 @@ export class LinkPool implements LinkSource {
   }
 
   pageSources(): readonly PageSource[] {
-    return this.epochs.cluster.replicas.map((address) => pagesAt(this.#locate(address), this.#openSocket));
+    return this.epochs.cluster.replicas.map((address) => this.#pagesAt(this.#locate(address)));
   }
 
   memberSources(): readonly PageSource[] {
     return this.epochs.cluster.replicas.map((address) =>
-      pagesAt(this.#locate(address), this.#openSocket, address.fingerprint),
+      this.#pagesAt(this.#locate(address), address.fingerprint),
     );
   }
 
@@ -204,20 +204,19 @@ export class LinkPool implements LinkSource {
   }
 
   #fetchHandovers(address: ReplicaAddress): void {
-    void this.epochs.look(`${address.clientHost} ${address.clientPort}`, pagesAt(address, this.#openSocket));
+    void this.epochs.look(`${address.clientHost} ${address.clientPort}`, this.#pagesAt(address));
   }
-}
 
-/**
- * Returns the function that asks this address for handovers. A caller that verifies the handovers needs no
- * `fingerprint` of the TLS certificate.
- */
-function pagesAt(
-  { clientHost: host, clientPort: port }: ReplicaAddress,
-  openSocket?: OpenSocket,
-  fingerprint?: string,
-): PageSource {
-  return (after, signal) => fetchEpochPage({ host, port }, { after, signal, openSocket, fingerprint });
+  /**
+   * Returns the function that asks this address for handovers. A caller that verifies the handovers needs no
+   * `fingerprint` of the TLS certificate.
+   */
+  #pagesAt({ clientHost: host, clientPort: port }: ReplicaAddress, fingerprint?: string): PageSource {
+    const options = { openSocket: this.#openSocket, fingerprint, line: this.line };
+    const source: PageSource = (after, signal) =>
+      fetchEpochPage({ host, port }, { ...options, after, signal });
+    return Object.assign(source, { line: this.line });
+  }
 }
 
 function detachClient(links: Set<ReplicaLink>, link: ReplicaLink, client: Digest): void {

@@ -1,4 +1,4 @@
-import type { Socket } from "node:net";
+import { isIP, type Socket } from "node:net";
 import {
   type ConnectionOptions,
   connect,
@@ -37,6 +37,16 @@ export function clientContext(): SecureContext {
   // Certificates are pinned. Without `ca`, Node would parse all its root certificates.
   sharedContext ??= createSecureContext({ ca: [], minVersion: "TLSv1.3", maxVersion: "TLSv1.3" });
   return sharedContext;
+}
+
+/** The TLS options for a replica's port. The certificate is self-signed, so the caller compares its fingerprint. */
+export function tlsOptionsFor(host: string, protocols: readonly string[]): ConnectionOptions {
+  return {
+    secureContext: clientContext(),
+    ALPNProtocols: [...protocols],
+    rejectUnauthorized: false,
+    ...(isIP(host) === 0 && { servername: host }),
+  };
 }
 
 /**

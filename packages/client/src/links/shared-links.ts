@@ -22,7 +22,6 @@ interface LatestEvents {
  */
 export class SharedLinks {
   readonly epochs: LinkSource["epochs"];
-  readonly line: LinkSource["line"];
   /** The number of messages that have been sent. */
   sentCount = 0;
   readonly #pool: LinkSource;
@@ -30,7 +29,6 @@ export class SharedLinks {
 
   constructor(pool: LinkSource) {
     this.epochs = pool.epochs;
-    this.line = pool.line;
     this.#pool = pool;
   }
 

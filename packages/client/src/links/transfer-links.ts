@@ -1,4 +1,3 @@
-import { isIP } from "node:net";
 import type { TLSSocket } from "node:tls";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
@@ -15,7 +14,7 @@ import type { ReplicaAddress } from "../cluster-description.ts";
 import { OtherCertificateError } from "../epochs/errors.ts";
 import { Line } from "./line.ts";
 import type { OpenSocket } from "./open-socket.ts";
-import { clientContext, fingerprintOf, openTls } from "./open-tls.ts";
+import { fingerprintOf, openTls, tlsOptionsFor } from "./open-tls.ts";
 
 /** A connection without requests closes after this time, which is before the replica would close it. */
 const IDLE_MILLIS = 5_000;
@@ -81,12 +80,7 @@ class TransferLink {
     const { clientHost: host, clientPort: port } = address;
     const { signal } = this.#lifetime;
     signal.addEventListener("abort", onEnded);
-    const tls = {
-      secureContext: clientContext(),
-      ALPNProtocols: [TRANSFER_PROTOCOL],
-      rejectUnauthorized: false,
-      ...(isIP(host) === 0 && { servername: host }),
-    };
+    const tls = tlsOptionsFor(host, [TRANSFER_PROTOCOL]);
     const secured = (socket: TLSSocket): void => this.#begin(socket, address);
     openTls({ host, port }, tls, { signal, openSocket }, { secured, failed: (error) => this.end(error) });
   }

@@ -45,6 +45,8 @@ export interface CertifiedReaderOptions {
   readonly proofs?: GivenVerifiers | undefined;
   /** A simulation passes its own clock and timers. */
   readonly timing?: Timing;
+  /** The line of the `Client` whose links the reader shares. */
+  readonly line?: Timing;
   /** Whether `links` lead through gateways. */
   readonly isRelayed?: boolean | undefined;
   /** The replica that is asked first; a random one by default. */
@@ -140,6 +142,7 @@ export class CertifiedReader {
     onEpoch,
     isRelayed = false,
     timing = REAL_TIMING,
+    line,
   }: CertifiedReaderOptions) {
     this.isRelayed = isRelayed;
     this.timing = timing;
@@ -149,7 +152,7 @@ export class CertifiedReader {
     this.caller = callerOf(signer);
     this.user = key?.user;
     const pool: LinkSource = links ?? new LinkPool(cluster);
-    this.line = pool.line ?? timing;
+    this.line = line ?? pool.line ?? timing;
     this.#cluster = pool.epochs?.newerOf(cluster) ?? cluster;
     this.#links = new ReadLinks(
       { preamble: cluster, key: signer, pool, timing },

@@ -166,6 +166,23 @@ test("an idle gateway is kept while it sends heartbeats, and left when they end 
   link.close();
 });
 
+test("a page acknowledges while the heartbeats wait behind a long frame, and its waits grow meanwhile", async () => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"] });
+  const gateway = await openGateway();
+  const { events, link, links } = openLinks([gateway.url]);
+  await eventually(() => expect(gateway.streams).toHaveLength(1));
+  const frame = encodeRelayed({ replica: 0, message: new Uint8Array(1_000_000) });
+  let at = 0;
+  await passSeconds(17, () => {
+    gateway.streams[0]?.write(frame.subarray(at, at + 10_000));
+    at += 10_000;
+  });
+  await eventually(() => expect(gateway.state.posts).toBe(4));
+  expect(links.line.stoodMillis).toBeGreaterThan(10_000);
+  expect(events.down).not.toHaveBeenCalled();
+  link.close();
+});
+
 test("a link goes through whichever gateway reaches the replica", async () => {
   const first = await openGateway();
   const second = await openGateway();

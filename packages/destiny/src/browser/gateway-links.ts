@@ -103,7 +103,7 @@ export class GatewayLinks {
   }
 
   pageSources(): readonly PageSource[] {
-    return this.#gateways.map(({ url }) => pagesOfGateway(url, this.#token));
+    return this.#gateways.map(({ url }) => pagesOfGateway(url, this.#token, this.line));
   }
 
   /** The first gateway from this index on among those that have failed least often since they last worked. */
@@ -127,7 +127,7 @@ export class GatewayLinks {
       epoch: (epoch) => {
         gateway.epoch = epoch;
         if (epoch > (this.epochs?.epoch ?? 0))
-          void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url, this.#token));
+          void this.epochs?.look(gateway.url, pagesOfGateway(gateway.url, this.#token, this.line));
       },
       pace: (millis) => {
         gateway.paceMillis = millis;
@@ -135,7 +135,10 @@ export class GatewayLinks {
       patienceMillis: () => this.#patienceWith(gateway),
       ended: (reason) => this.#ended(gateway, reason),
     };
-    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, this.line, this.#token);
+    gateway.relay ??= new GatewayRelay(gateway.url, path.user.hello, events, {
+      line: this.line,
+      token: this.#token,
+    });
     gateway.dialled.set(replica, path.user);
     gateway.relay.send(replica, new Uint8Array(0));
   }

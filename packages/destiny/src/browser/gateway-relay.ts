@@ -59,6 +59,11 @@ export interface RelayEvents {
   ended(reason: Error): void;
 }
 
+interface RelayOptions {
+  readonly line: Line;
+  readonly token: string | undefined;
+}
+
 /**
  * A client's way to the replicas through one gateway (docs/design.md#relays). It is a WebSocket, which
  * takes none of the six connections that a browser opens to one address. Where none opens, one response that
@@ -82,7 +87,7 @@ export class GatewayRelay {
   #name: string | undefined;
   #posting = false;
 
-  constructor(gateway: string, hello: Uint8Array, events: RelayEvents, line: Line, token?: string) {
+  constructor(gateway: string, hello: Uint8Array, events: RelayEvents, { line, token }: RelayOptions) {
     this.#line = line;
     this.#headers = gatewayHeaders(token);
     this.#url = `${gateway.replace(/\/+$/, "")}/relay`;

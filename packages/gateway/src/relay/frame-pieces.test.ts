@@ -25,3 +25,21 @@ test("an unfinished frame counts for its address until it is whole or closed, an
   expect(first.end).not.toHaveBeenCalled();
   for (const { end } of [other, last]) expect(end.mock.calls).toEqual([[expect.stringContaining("in time")]]);
 });
+
+test.each([
+  [8_000, true],
+  [2_000, false],
+])("a long frame that arrives at %i bytes/s is taken: %s", (rate, isTaken) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const frame = encodeFrame(new Uint8Array(500_000));
+  const receiver = { take: vi.fn(), end: vi.fn(() => pieces.close()) };
+  const pieces: FramePieces = new FramePieces(new AddressShares(600_000), "192.0.2.1", receiver);
+  for (let at = 0; at < frame.length; at += rate) {
+    pieces.push(frame.subarray(at, at + rate));
+    vi.advanceTimersByTime(1_000);
+  }
+  expect([receiver.take.mock.calls.length, receiver.end.mock.calls.length]).toEqual(
+    isTaken ? [1, 0] : [0, 1],
+  );
+});

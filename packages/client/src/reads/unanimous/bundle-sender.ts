@@ -124,7 +124,7 @@ export class BundleSender {
       const outcomes = typeof answer === "object" ? answer.outcomes : [undefined];
       const missing = outcomes.indexOf(undefined);
       this.setback = missing < 0 ? "member-late" : reasonAt(answer, missing);
-      this.#count(replica, began, line.stoodMillis - stood, queries.length, outcomes);
+      this.#count(replica, { began, stoodMillis: line.stoodMillis - stood }, queries.length, outcomes);
       done(answer);
     };
     const onReply = (outcome: ReadReply["outcome"]): void =>
@@ -179,8 +179,7 @@ export class BundleSender {
 
   #count(
     replica: ReplicaId,
-    began: number,
-    stoodMillis: number,
+    { began, stoodMillis }: { readonly began: number; readonly stoodMillis: number },
     queries: number,
     outcomes: Vouched["outcomes"],
   ): void {

@@ -4,11 +4,13 @@ import { bindingOf } from "@destiny/client/links/open-tls";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { HEARTBEAT } from "@destiny/core/wire/clients/client-link";
 import { encodeReplicaMessage } from "@destiny/core/wire/clients/client-protocol";
+import { millisAtLeastRate } from "@destiny/core/wire/clients/least-rate";
 import type { Refusal } from "@destiny/core/wire/clients/reply";
 import { REQUEST_BYTES_MAX } from "@destiny/core/wire/clients/request";
 import { HELLO_SIGNATURE_BYTES } from "@destiny/core/wire/clients/signed-hello";
 import { REGISTRATION_BYTES_MAX } from "@destiny/core/wire/clients/user-certificate";
 import { encodeFrame, FrameParser, HEADER_BYTES } from "@destiny/core/wire/frame-parser";
+import { sentBytesOf } from "@destiny/system/network/sent-bytes";
 import { sourceOf } from "@destiny/system/network/source";
 import { Countdown } from "@destiny/system/time/running-time";
 import type { ClientFault, ClientLimits } from "./options.ts";
@@ -166,10 +168,14 @@ export class ClientConnection {
 
   /**
    * Called at each sweep. Returns the fault if the client is silent, a frame is overdue, or replies are not
-   * being read.
+   * being read. A frame that `blocksOthers` holds memory for which other frames wait.
    */
-  overdue(nowMillis: number, frameTimeoutMillis: number): ClientFault | undefined {
-    const { stallTimeoutMillis, silentSweepsMax } = this.#owner.limits;
+  overdue(nowMillis: number, blocksOthers: boolean): ClientFault | undefined {
+    const { limits } = this.#owner;
+    const { stallTimeoutMillis, silentSweepsMax } = limits;
+    const frameTimeoutMillis = blocksOthers
+      ? limits.blockingFrameTimeoutMillis
+      : limits.frameTimeoutMillis + millisAtLeastRate(this.#partialBytes);
     this.#silentSweeps = this.#pauses.size > 0 ? 0 : this.#silentSweeps + 1;
     // The frame timeout restarts while the server has paused reading, unless the client caused the pause by
     // not reading its replies.
@@ -178,7 +184,8 @@ export class ClientConnection {
     if (this.#partialBytes === 0) this.#partialSinceMillis = null;
     else this.#partialSinceMillis ??= nowMillis;
     if (nowMillis - (this.#partialSinceMillis ?? nowMillis) > frameTimeoutMillis) return "slow-frame";
-    return this.#replies.stalledMillis(nowMillis) > stallTimeoutMillis ? "stalled" : undefined;
+    const sentBytes = this.#replies.bytes === 0 ? 0 : sentBytesOf(this.#socket);
+    return this.#replies.stalledMillis(nowMillis, sentBytes) > stallTimeoutMillis ? "stalled" : undefined;
   }
 
   /** Sends a refusal, without a guarantee of delivery, and closes the connection. */

@@ -236,10 +236,8 @@ export class ClientServer {
 
   #closeOverdue(): void {
     const now = runningMillis();
-    const { frameTimeoutMillis, blockingFrameTimeoutMillis } = this.#limits;
     for (const connection of [...this.#connections]) {
-      const blocks = this.#budgets.frames.blocksOthers(connection);
-      const fault = connection.overdue(now, blocks ? blockingFrameTimeoutMillis : frameTimeoutMillis);
+      const fault = connection.overdue(now, this.#budgets.frames.blocksOthers(connection));
       if (fault === undefined) connection.beatIfPaused();
       else connection.close(fault);
       if (connection.isReceiving)

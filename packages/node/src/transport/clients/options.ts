@@ -25,11 +25,11 @@ export interface ClientLimits {
   readonly pendingPerAddressMax: number;
   /** Timeout for the TLS handshake, and separately for the hello after the handshake. */
   readonly handshakeTimeoutMillis: number;
-  /** Timeout from the first byte of a frame to its last byte. */
+  /** Timeout from the first byte of a frame to its last byte, besides the time of its bytes at the least rate. */
   readonly frameTimeoutMillis: number;
   /** Replaces `frameTimeoutMillis` while other frames wait for the memory that this frame holds. */
   readonly blockingFrameTimeoutMillis: number;
-  /** A connection is closed if it has replies to write and no write has completed for this long. */
+  /** A connection is closed if it reads its replies so slowly that it falls this far behind the least rate. */
   readonly stallTimeoutMillis: number;
   /**
    * Number of sweeps (one per second) without data after which a client is disconnected.

@@ -1,13 +1,11 @@
 import type { Writable } from "node:stream";
+import { FIRST_PIECE_BYTES, millisAtLeastRate } from "@destiny/core/wire/clients/least-rate";
 import { encodeFrames } from "@destiny/core/wire/frame-parser";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
 
 /** Estimated memory overhead of a queued message. */
 const MESSAGE_OVERHEAD_BYTES = 256;
-/**
- * Target size of one socket write. Writes of this size complete often enough to show that a slow client is
- * still reading.
- */
+/** Target size of one socket write. */
 const WRITE_BYTES = 262_144;
 /** A longer message lets the short messages of other streams go first. */
 const SHORT_BYTES_MAX = 16_384;
@@ -30,10 +28,8 @@ export class ReplyQueue {
   readonly #writing = new TurnTask(Phase.Replies, () => this.flush());
   /** Bytes that were given to the socket, and whose write has not completed. */
   #bytesInFlight = 0;
-  /**
-   * When {@link stalledMillis} first saw messages wait, since the last write completed; null if it has not.
-   */
-  #waitingSeenMillis: number | null = null;
+  /** When {@link stalledMillis} first saw messages wait, since the last write completed; null if it has not. */
+  #waitingSeen: { readonly millis: number; readonly sentBytes: number } | null = null;
   #closed = false;
 
   /** `onChange` gets the difference whenever {@link bytes} has changed. */
@@ -48,12 +44,14 @@ export class ReplyQueue {
   }
 
   /**
-   * Called at each sweep. Returns the time for which messages have been waiting without any write completing.
+   * Called at each sweep, with the bytes that the operating system has taken so far. Returns how far the client
+   * has fallen behind the least rate since a write last completed.
    */
-  stalledMillis(nowMillis: number): number {
+  stalledMillis(nowMillis: number, sentBytes: number): number {
     if (this.#bytes === 0) return 0;
-    this.#waitingSeenMillis ??= nowMillis;
-    return nowMillis - this.#waitingSeenMillis;
+    this.#waitingSeen ??= { millis: nowMillis, sentBytes };
+    const seen = this.#waitingSeen;
+    return nowMillis - seen.millis - millisAtLeastRate(sentBytes - seen.sentBytes);
   }
 
   /** The messages of one stream keep their order. */
@@ -109,13 +107,17 @@ export class ReplyQueue {
       count += 1;
       length += message.length;
     }
-    const frames = encodeFrames(this.#messages.splice(0, count));
+    const messages = this.#messages.splice(0, count);
+    const frames = encodeFrames(messages);
     const pinsPool = this.#bytesInFlight > 0 && length < WRITE_BYTES;
     const written = frames.length;
+    const isCut = this.#bytesInFlight === 0 && messages.some((message) => message.length > SHORT_BYTES_MAX);
+    if (isCut) this.#socket.write(frames.subarray(0, FIRST_PIECE_BYTES));
+    const rest = isCut ? frames.subarray(FIRST_PIECE_BYTES) : frames;
     this.#bytesInFlight += written;
-    this.#socket.write(pinsPool ? frames.slice() : frames, () => {
+    this.#socket.write(pinsPool ? rest.slice() : rest, () => {
       this.#bytesInFlight -= written;
-      this.#waitingSeenMillis = null;
+      this.#waitingSeen = null;
       this.#adjustBytes(-length - count * MESSAGE_OVERHEAD_BYTES);
       this.flush();
     });
