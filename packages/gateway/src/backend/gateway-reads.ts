@@ -47,7 +47,9 @@ export class GatewayReads implements Reads {
     this.#options = options;
     this.tokens = new WriteTokens(options.cluster);
     this.#reads = new StateReads({
-      ...options,
+      caller: options.caller,
+      source: options.source,
+      waitingMax: options.waitingMax,
       holderOf: sourceOf,
       now: () => performance.now(),
       setTimer,

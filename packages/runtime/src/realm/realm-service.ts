@@ -9,7 +9,7 @@ import { WORK } from "@destiny/core/service/values/work";
 import type { Contract } from "@destiny/core/service/versions/contract";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import { DamagedStateError } from "@destiny/core/state-tree/hot-nodes";
-import { runGuarded } from "../determinism/guard/guarded-invocation.ts";
+import { callerReadCount, runGuarded } from "../determinism/guard/guarded-invocation.ts";
 import { describeError } from "../determinism/output/error-description.ts";
 import { beginHidingFrames } from "../determinism/output/hidden-stacks.ts";
 import { withoutOutput } from "./machine-modules.ts";
@@ -126,14 +126,16 @@ export class RealmService implements Service {
 
   #runQuery(evaluation: Evaluation, question: Uint8Array, invocation: Invocation | undefined): QueryRun {
     this.#enter(evaluation);
+    const readsBefore = callerReadCount();
+    const accesses = (): number => meter.accesses + callerReadCount() - readsBefore;
     try {
       const result = this.runLimited(evaluation, invocation ?? {}, () =>
         this.#inner.query(question, invocation),
       );
-      return { evaluation, result, accesses: meter.accesses };
+      return { evaluation, result, accesses: accesses() };
     } catch (error) {
       if (error instanceof DamagedStateError) throw error;
-      return { evaluation, result: undefined, error, accesses: meter.accesses };
+      return { evaluation, result: undefined, error, accesses: accesses() };
     }
   }
 

@@ -16,13 +16,14 @@ export interface QueryRun {
   /** Undefined if the run has thrown. */
   readonly result: Uint8Array | undefined;
   readonly error?: unknown;
-  /** As in the meter. */
+  /** The accesses to the state, and the reads of the caller. */
   readonly accesses: number;
 }
 
 /**
- * Finds the queries that keep data of the state in a module's variable. A repetition of such a query skips accesses, or
- * has another result (docs/design.md#the-realm). The findings depend only on the runs that it is shown.
+ * Finds the queries that keep data of the state or of a caller in a module's variable. A repetition of such a query
+ * skips accesses, or has another result (docs/design.md#the-realm). The findings depend only on the runs that it is
+ * shown.
  */
 export class StaleQueries {
   readonly names: Set<string> = new Set();

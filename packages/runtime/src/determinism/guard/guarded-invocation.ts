@@ -29,6 +29,11 @@ export function agreedValues(): Pick<GuardedInvocation, "now" | "random"> | unde
   return runningInvocation;
 }
 
+/** How often the running command or query has read a part of its caller. */
+export function callerReadCount(): number {
+  return runningInvocation?.callerReads ?? 0;
+}
+
 /**
  * Runs a command or query under the guard, which takes the agreed time and random numbers from the
  * invocation. Only unit tests give a `callerName`.
@@ -56,6 +61,7 @@ export function runGuarded<Result>(
  */
 class GuardedInvocation implements Invocation {
   readonly callerName: string | undefined;
+  callerReads = 0;
   readonly #inner: Invocation;
   #random: (() => number) | undefined;
 
@@ -65,14 +71,17 @@ class GuardedInvocation implements Invocation {
   }
 
   get caller(): Digest {
+    this.callerReads += 1;
     return this.#inner.caller;
   }
 
   get clientName(): string | undefined {
+    this.callerReads += 1;
     return this.#inner.clientName;
   }
 
   get user(): Invocation["user"] {
+    this.callerReads += 1;
     return this.#inner.user;
   }
 

@@ -2,12 +2,13 @@ import type { OrderPosition } from "../../base/order-position.ts";
 import type { ReadReason } from "../../base/read-plan.ts";
 import { BarrierFinder, type BarrierFinderOptions, type OnFound, type OnOrdered } from "./barrier-finder.ts";
 
-export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
+export interface ReadBarriersOptions extends BarrierFinderOptions {
   /** Asks for one later call of {@link ReadBarriers.flush}. The delay lets more reads share the barrier. */
   readonly requestFlush: () => void;
-  /** Called with the result of the read's barrier. */
-  readonly release: (read: Read, result: OrderPosition | Error, reason: ReadReason) => void;
 }
+
+/** Takes the result of a read's barrier. */
+type Release<Read> = (read: Read, result: OrderPosition | Error, reason: ReadReason) => void;
 
 /**
  * Gives each read a barrier: the position of a poll or an operation that began after the read arrived.
@@ -15,13 +16,15 @@ export interface ReadBarriersOptions<Read> extends BarrierFinderOptions {
  * share the next barrier. While barriers need a slot, a write of the same client serves as one.
  */
 export class ReadBarriers<Read> {
-  readonly #options: ReadBarriersOptions<Read>;
+  readonly #options: ReadBarriersOptions;
+  readonly #release: Release<Read>;
   readonly #finder: BarrierFinder;
   /** The reads that have no barrier yet. */
   #gathering = new Set<Read>();
   #phase: "idle" | "flush requested" | "in flight" = "idle";
 
-  constructor(options: ReadBarriersOptions<Read>) {
+  constructor(options: ReadBarriersOptions, release: Release<Read>) {
+    this.#release = release;
     this.#options = options;
     this.#finder = new BarrierFinder(options);
   }
@@ -47,7 +50,7 @@ export class ReadBarriers<Read> {
     if (this.#phase === "idle") return;
     const reads = this.#take();
     const found: OnFound = (result, reason) => {
-      for (const read of reads) this.#options.release(read, result, reason);
+      for (const read of reads) this.#release(read, result, reason);
     };
     this.#finder.find(found, () => {
       this.#phase = "idle";
@@ -68,7 +71,7 @@ export class ReadBarriers<Read> {
     return (result) => {
       // A write can fail for reasons of its own, such as its size, so the reads get another barrier.
       for (const read of reads)
-        result instanceof Error ? this.add(read) : this.#options.release(read, result, reason);
+        result instanceof Error ? this.add(read) : this.#release(read, result, reason);
     };
   }
 

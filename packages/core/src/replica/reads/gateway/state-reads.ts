@@ -42,7 +42,7 @@ export interface StateRead {
   readonly settle: (result: ReadResult) => void;
 }
 
-export interface StateReadsOptions extends Omit<ReadBarriersOptions<unknown>, "release"> {
+export interface StateReadsOptions extends ReadBarriersOptions {
   /** The key of the client that `submit` uses, which is also the caller of all queries. */
   readonly caller: Digest;
   /** The running replica, which is another object in each epoch; null while the machine runs no replica. */
@@ -80,7 +80,7 @@ export class StateReads {
   constructor(options: StateReadsOptions) {
     this.#options = options;
     this.#waitingPlaces = new Shares(options.waitingMax, options.holderOf);
-    this.barriers = new ReadBarriers({ ...options, release: (...found) => this.#release(...found) });
+    this.barriers = new ReadBarriers(options, (...found) => this.#release(...found));
   }
 
   /** Whether no read is under way, so that {@link tick} need not be called. */
