@@ -2,6 +2,7 @@ import { AGREEMENT_BUGS } from "./bugs/agreement.ts";
 import { APPLICATION_BUGS } from "./bugs/applications.ts";
 import { APPROVAL_BUGS } from "./bugs/approvals.ts";
 import { ATTACHMENT_BUGS } from "./bugs/attachments.ts";
+import { AUDIENCE_BUGS } from "./bugs/audiences.ts";
 import { BACKGROUND_BUGS } from "./bugs/background.ts";
 import { BLAME_BUGS } from "./bugs/blame.ts";
 import { CALLER_BUGS } from "./bugs/callers.ts";
@@ -68,6 +69,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   ...ATTACHMENT_BUGS,
   ...MESSAGE_BUGS,
   ...LIVE_QUERY_BUGS,
+  ...AUDIENCE_BUGS,
   ...TICK_BUGS,
   ...LOST_QUORUM_BUGS,
   ...RECORDED_READ_BUGS,

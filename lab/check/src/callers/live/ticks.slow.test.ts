@@ -161,6 +161,16 @@ test("after an idle day, no replica gives a watcher the old time", async () => {
   expect(Math.max(...ages)).toBeLessThan(1_000);
 });
 
+test("watchers that come to an idle cluster wait for one tick, and do not read", async () => {
+  const { run, watch, slotsIn } = await auction();
+  // These order the barrier that polls need.
+  for (const site of [0, 1, 2, 3]) watch(site, queryOf("end"));
+  await run(5);
+  const all = Array.from({ length: 20 }, (_, site) => watch(site, queryOf("now")));
+  expect(await slotsIn(3)).toBeLessThanOrEqual(6);
+  for (const { ages } of all) expect(ages[0]).toBeLessThan(1_500);
+});
+
 test("a single read gets a time of its own, although a watcher has a result", async () => {
   const { cluster, run, watch } = await auction();
   const { client } = watch(1, queryOf("now"));

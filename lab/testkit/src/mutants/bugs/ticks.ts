@@ -24,6 +24,13 @@ export const TICK_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     replace: "this.#isLeader = false;",
     test: [SIMULATIONS, "after an idle day"],
   },
+  "tick-not-awaited": {
+    title: "tells watchers that their query needs a slot while the first tick is under way",
+    source,
+    file: `${REPLICA}/reads/live/live-runs.ts`,
+    find: "if (result.awaitsTime) return 0;",
+    test: [SIMULATIONS, "wait for one tick"],
+  },
   "tick-all-lead": {
     title: "goes on ticking beside another replica",
     source,

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import { isBefore, type OrderPosition, START } from "../../base/order-position.ts";
 import type { OnOrdered } from "../barriers/barrier-finder.ts";
+import type { PollSource } from "../unanimous/polls.ts";
 import type { QuerySource, StateQuery } from "./state-queries.ts";
 import { LAG_MILLIS_MAX, OUTAGE_MILLIS_MAX, READ_TICK_MILLIS, StateReads } from "./state-reads.ts";
-import type { PollSource } from "../unanimous/polls.ts";
 
 const DEADLINE_MILLIS = 5_000;
 const slot = (seq: number): OrderPosition => ({ seq, entry: 0 });

@@ -1,21 +1,24 @@
 // Who shares a run, and what each watcher is sent.
 import { hash as hashWith } from "node:crypto";
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
 import { collection } from "../../../service/collections/collection.ts";
 import { defineService } from "../../../service/defining/define-service.ts";
 import { encodeOperation, OperationKind } from "../../../service/interface/operation.ts";
 import { decodeJson, encodeJson, type Json } from "../../../service/values/canonical-json.ts";
-import { ReadRefusal } from "../../../wire/clients/client-reads.ts";
+import { type CertifiedRead, ReadRefusal } from "../../../wire/clients/client-reads.ts";
 import { FEED_ITEMS_MAX, type Push } from "../../../wire/clients/live-messages.ts";
-import { decodeOutcome } from "../../../wire/clients/reply.ts";
+import { decodeOutcome, encodeOutcome } from "../../../wire/clients/reply.ts";
 import { type User, userIdOf } from "../../../wire/clients/user-id.ts";
+import { Writer } from "../../../wire/writer.ts";
 import { ReadTopic } from "../../base/read-source.ts";
 import { CallerPart } from "../../execution/invocation/caller-reads.ts";
 import { OperationRunner } from "../../execution/operation-runner.ts";
-import type { Feed } from "./feed.ts";
+import { type Feed, Update } from "./feed.ts";
+import { FeedPort } from "./feed-port.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import { LiveFeeds } from "./live-feeds.ts";
+import { PreviousFeeds } from "./previous-feeds.ts";
 import { SharedResults } from "./shared-results.ts";
 
 const hash = (bytes: Uint8Array): string => hashWith("sha256", bytes, "binary");
@@ -298,6 +301,67 @@ test("a watcher that reads slowly gets only the newest result, and another feed 
   const digests = ({ pushes }: typeof quick) =>
     pushes.flatMap(({ hints }) => hints.map(({ digest }) => digest));
   expect(digests(other).slice(1)).toEqual(digests(quick).slice(-1 - LIVE_LIMITS.skippedHints));
+});
+
+test("a replica holds one result for a watcher that reads slowly, and none for a feed of hints", () => {
+  const { settle, watch, set } = bed();
+  const made = vi.spyOn(Update.prototype, "release");
+  onTestFinished(() => made.mockRestore());
+  const held = (): number =>
+    new Set(made.mock.contexts.filter((each) => (each as Update).pieces.length > 0)).size;
+  const [carrier, other] = [watch("ann", "shared"), watch("bob", "shared", false)];
+  for (const slow of [carrier, other]) slow.setReady(false);
+  for (let count = 1; count <= 10; count += 1) set(`${count}`);
+  expect([held(), carrier.texts]).toEqual([1, []]);
+  carrier.setReady(true);
+  settle();
+  expect([held(), carrier.texts]).toEqual([0, ["10"]]);
+});
+
+test.each([true, false])("a client of 0.9.0 gets its hints as before, with pushes: %s", (takesPushes) => {
+  const { feeds, settle, set } = bed();
+  const keyAgreement = { publicKey: new Uint8Array(32).fill(7), macWith: () => hash };
+  const port = new FeedPort(feeds, {
+    hash,
+    keyAgreement,
+    jobs: { certify() {} },
+    mayVouch: true,
+    actsAs: () => true,
+  });
+  const previous = new PreviousFeeds(feeds, port);
+  const answers: CertifiedRead[] = [];
+  const keep = (answer: CertifiedRead | number): void => void answers.push(answer as CertifiedRead);
+  const send = (topic: number, write: (out: Writer) => Writer, reply: typeof keep = () => undefined): void =>
+    previous.open({
+      client: "ann",
+      topic,
+      request: write(new Writer(64).digest("f".repeat(32))).finish(),
+      reply,
+    });
+  send(ReadTopic.Live, (out) => out.u48(0));
+  if (takesPushes) send(ReadTopic.Push, (out) => out.raw(new Uint8Array(32)).u48(0).u8(1), keep);
+  else send(ReadTopic.Live, (out) => out.u48(1), keep);
+  send(ReadTopic.Live, (out) => out.u48(1).u48(5).bytes(queryOf("shared")));
+  settle();
+  if (!takesPushes) send(ReadTopic.Live, (out) => out.u48(2), keep);
+  set("1");
+
+  const expected = ["0", "1"].map((text, at) => {
+    const outcome = encodeOutcome({ ok: true, result: encodeJson(text) });
+    const hint = (out: Writer): Writer => out.u48(5).digest(hash(outcome));
+    const none = new Uint8Array(0);
+    if (!takesPushes) return { question: none, answer: hint(new Writer(64)).finish(), certificate: none };
+    // Such a client reads its first outcome.
+    const answer = at === 0 ? none : outcome;
+    const question = hint(new Writer(64).u48(at * 2_048).u8(0))
+      .u48(at + 1)
+      .u16(0)
+      .u16(0)
+      .u32(answer.length)
+      .finish();
+    return { question, answer, certificate: new Writer(32).digest(hash(question)).finish() };
+  });
+  expect(answers).toEqual(expected);
 });
 
 test.each([0, 80_000])(
