@@ -88,7 +88,15 @@ export { type Calls, defineService, revertTo, type Service } from "./define-serv
 export type { EmittedEvent } from "./emitted-event.ts";
 export { DestinyError, type ErrorCode } from "./errors.ts";
 export type { EventOptions } from "./events.ts";
-export type { CursorQueries, LiveQueries, LiveQuery, LiveSnapshot } from "./live/types.ts";
+export type {
+  CursorQueries,
+  LiveList,
+  LiveLists,
+  LiveQueries,
+  LiveQuery,
+  LiveSnapshot,
+  LoadedPages,
+} from "./live/types.ts";
 export type { AnyProof, Proof } from "./proof.ts";
 export type { Opened, Sealing, SealOptions } from "./sealed/types.ts";
 export type * from "./store/index.ts";

@@ -34,8 +34,9 @@ import { badArgument, DestinyError, toDestinyError } from "./errors.ts";
 import { type EventOptions, eventStream, serviceEvents } from "./events.ts";
 import { catchUp } from "./live/catch-up.ts";
 import { cursorHandle } from "./live/cursor-handle.ts";
+import { ListHandles } from "./live/list-handles.ts";
 import { liveHandles } from "./live/live-handles.ts";
-import type { CursorQueries, LiveQueries } from "./live/types.ts";
+import type { CursorQueries, LiveLists, LiveQueries } from "./live/types.ts";
 import { Sealer } from "./sealed/sealer.ts";
 import type { Opened, Sealing, SealOptions } from "./sealed/types.ts";
 import { CALL_NAMES } from "./store/option-names.ts";
@@ -61,6 +62,7 @@ export class Connection extends Store implements Sealing {
   readonly #sealer: Sealer;
   readonly #transport: Transport;
   #liveHandleOf: ((service: unknown) => unknown) | undefined;
+  #lists: ListHandles | undefined;
   protected readonly openEvents: OpenEvents = (options) => eventStream(this.#transport, options);
 
   /** For `connect`. */
@@ -151,11 +153,22 @@ export class Connection extends Store implements Sealing {
   }
 
   /**
+   * The service's queries that take a range and return its page, as live lists:
+   * `db.livePages(board).newest({ limit: 10 })` has the first entries, and `loadMore`. Equal calls give the same object.
+   */
+  livePages<Commands, Queries, Events, State>(
+    service: DefinedService<Commands, Queries, Events, State>,
+  ): LiveLists<Queries> {
+    this.#lists ??= new ListHandles(this.#transport);
+    return this.#lists.of(service) as LiveLists<Queries>;
+  }
+
+  /**
    * Resolves when every live query of this connection that has a listener shows a state which contains every command
    * that was answered before this call.
    */
   async catchUp(options?: Pick<CallOptions, "signal" | "timeoutMillis">): Promise<void> {
-    await catchUp(this.#transport, options);
+    await catchUp(this.#transport, () => this.#lists?.replacements(), options);
   }
 
   /**

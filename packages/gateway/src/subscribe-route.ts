@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { Subscriber } from "@destiny/client/live/audience";
 import { LiveStream } from "@destiny/client/live/live-stream";
 import { callIdOf } from "@destiny/core/service/interface/call-id";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
@@ -41,7 +42,11 @@ export async function subscribeRoute(
   const answer = await streams.answer(request, {
     after: STREAM_ID,
     read: (signal) =>
-      new LiveStream({ signal, present, subscribe: (each) => subscriptions.subscribe([operation], each) }),
+      new LiveStream({
+        signal,
+        present,
+        subscribe: (each: Subscriber) => subscriptions.subscribe([operation], each),
+      }),
   });
   const id = callIdOf(context.backend.service().caller, call);
   return { ...answer, headers: { ...answer.headers, "Destiny-Call-Id": id } };

@@ -1,9 +1,9 @@
 import type { Outcome } from "@destiny/core/wire/clients/reply";
 
 /** Takes the outcomes of a live query. The methods must not throw. */
-export interface Subscriber {
+export interface Subscriber<Outcomes = readonly Outcome[]> {
   /** Gets verified outcomes of one state, one for each operation. They differ from those before, and are later. */
-  next(outcomes: readonly Outcome[]): void;
+  next(outcomes: Outcomes): void;
   /** The outcomes may be out of date from now on, or are current again. Also called before the first ones. */
   onStale?(isStale: boolean): void;
   /** The cluster refuses the client for now. When that has passed, `next` is called even if nothing has changed. */

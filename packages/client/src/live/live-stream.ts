@@ -1,15 +1,14 @@
-import type { Outcome } from "@destiny/core/wire/clients/reply";
 import { ClosedError } from "../client-errors.ts";
 import type { Subscriber } from "./audience.ts";
 
 const DONE = { done: true, value: undefined } as const;
 
-type News = { readonly outcomes: readonly Outcome[] } | { readonly error: unknown };
+type News<Outcomes> = { readonly outcomes: Outcomes } | { readonly error: unknown };
 
-interface LiveStreamOptions<T> {
-  subscribe(subscriber: Subscriber): () => void;
+interface LiveStreamOptions<T, Outcomes> {
+  subscribe(subscriber: Subscriber<Outcomes>): () => void;
   /** Makes an item of the outcomes. If it throws, the stream ends with that error. */
-  present(outcomes: readonly Outcome[]): T;
+  present(outcomes: Outcomes): T;
   /** Converts the error with which the stream ends. */
   readonly explain?: (error: unknown) => unknown;
   readonly signal?: AbortSignal | undefined;
@@ -19,14 +18,14 @@ interface LiveStreamOptions<T> {
  * A live query as an iterator, which subscribes at its first `next`. A slow consumer gets only the newest
  * outcome. The stream ends without an error by `return`, by the signal, and when the client closes.
  */
-export class LiveStream<T> implements AsyncIterableIterator<T> {
-  readonly #options: LiveStreamOptions<T>;
+export class LiveStream<T, Outcomes> implements AsyncIterableIterator<T> {
+  readonly #options: LiveStreamOptions<T, Outcomes>;
   readonly #waiting: (() => void)[] = [];
   #unsubscribe: (() => void) | undefined;
-  #newest: News | undefined;
+  #newest: News<Outcomes> | undefined;
   #hasEnded = false;
 
-  constructor(options: LiveStreamOptions<T>) {
+  constructor(options: LiveStreamOptions<T, Outcomes>) {
     this.#options = options;
   }
 
@@ -66,7 +65,7 @@ export class LiveStream<T> implements AsyncIterableIterator<T> {
     });
   }
 
-  #offer(newest?: News): void {
+  #offer(newest?: News<Outcomes>): void {
     this.#newest = newest;
     for (const wake of this.#waiting.splice(0)) wake();
   }

@@ -4,9 +4,10 @@ import { Countdown } from "@destiny/system/time/running-time";
 import { badArgument, DestinyError, toErrorOfQuery } from "../errors.ts";
 import type { CallOptions, Transport } from "../transport.ts";
 
-/** The function behind `db.catchUp`. */
+/** The function behind `db.catchUp`. `lists` waits for the live lists that the present state has sent for other pages. */
 export async function catchUp(
   transport: Transport,
+  lists: () => Promise<void> | undefined,
   options: Pick<CallOptions, "signal" | "timeoutMillis"> | undefined,
 ): Promise<void> {
   checkOptionNames(options, { signal: true, timeoutMillis: true }, badArgument);
@@ -25,7 +26,7 @@ export async function catchUp(
     if (timeoutMillis !== undefined)
       timer = new Countdown(checkMillis("timeoutMillis", timeoutMillis), expire);
     signal?.addEventListener("abort", abort);
-    await Promise.race([transport.subscriptions.catchUp(), givenUp.promise]);
+    await Promise.race([transport.subscriptions.catchUp().then(lists), givenUp.promise]);
   } catch (error) {
     if (error === signal?.reason) throw error;
     throw error instanceof RangeError ? badArgument(error.message) : toErrorOfQuery(error);

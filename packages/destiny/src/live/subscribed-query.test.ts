@@ -1,4 +1,5 @@
 import { setImmediate as turn } from "node:timers/promises";
+import { resultOf } from "@destiny/client/calls/operation-result";
 import type { Subscriber } from "@destiny/client/live/audience";
 import { expect, test } from "vitest";
 import { SubscribedQuery } from "./subscribed-query.ts";
@@ -9,7 +10,10 @@ test("a query keeps its result when one listener replaces another, and ends with
     open.add(subscriber);
     return () => void open.delete(subscriber);
   };
-  const { subscribe, getSnapshot, getServerSnapshot } = new SubscribedQuery(add, ([value]) => value);
+  const { subscribe, getSnapshot, getServerSnapshot } = new SubscribedQuery(
+    add,
+    ([outcome]) => resultOf(outcome)[0],
+  );
   const rendered = getServerSnapshot();
   const removeFirst = subscribe(() => {});
   for (const subscriber of open) subscriber.next([{ ok: true, result: Uint8Array.of(7) }]);
@@ -30,7 +34,7 @@ test("a query that begins during an outage says so while it loads", () => {
     opened = subscriber;
     return () => {};
   };
-  const { subscribe, getSnapshot } = new SubscribedQuery(open, ([value]) => value);
+  const { subscribe, getSnapshot } = new SubscribedQuery(open, ([outcome]) => resultOf(outcome)[0]);
   subscribe(() => {});
   opened?.onStale?.(true);
   expect(getSnapshot()).toEqual({ status: "loading", isStale: true });

@@ -1,33 +1,31 @@
-import { OperationFailedError, resultOf } from "@destiny/client/calls/operation-result";
+import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { LiveStream } from "@destiny/client/live/live-stream";
 import type { Subscriber } from "@destiny/client/live/audience";
-import { present } from "@destiny/core/kernel/invariant";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { errorText } from "@destiny/core/kernel/thrown";
-import type { Outcome } from "@destiny/core/wire/clients/reply";
 import { badArgument, DestinyError, toErrorAfterReply } from "../errors.ts";
 import type { LiveQuery, LiveSnapshot } from "./types.ts";
 
 const LOADING = Object.freeze({ status: "loading" } as const);
 
 /** A {@link LiveQuery}. Making one has no effect, so a component may do that while it renders. */
-export class SubscribedQuery<T> implements LiveQuery<T> {
-  readonly #open: (subscriber: Subscriber) => () => void;
-  readonly #present: (outcomes: readonly Outcome[]) => T;
+export class SubscribedQuery<T, Outcomes> implements LiveQuery<T> {
+  readonly #open: (subscriber: Subscriber<Outcomes>) => () => void;
+  readonly #present: (outcomes: Outcomes) => T;
   readonly #explain: typeof explain;
   readonly #listeners = new Set<() => void>();
   #snapshot: LiveSnapshot<T> = LOADING;
   #close: (() => void) | undefined;
 
   constructor(
-    open: (subscriber: Subscriber) => () => void,
-    decode: (result: Uint8Array) => T,
+    open: (subscriber: Subscriber<Outcomes>) => () => void,
+    present: (outcomes: Outcomes) => T,
     withId = (error: DestinyError): DestinyError => error,
   ) {
     this.#explain = (cause) =>
       cause instanceof OperationFailedError ? withId(explain(cause)) : explain(cause);
     this.#open = open;
-    this.#present = ([outcome]) => decode(resultOf(present(outcome, "an outcome")));
+    this.#present = present;
   }
 
   readonly getSnapshot: LiveQuery<T>["getSnapshot"] = () =>
@@ -72,7 +70,7 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     let latest: LiveSnapshot<T> = LOADING;
     let isStale = false;
     const show = (): void => this.#show(isStale ? { ...latest, isStale } : latest);
-    const next = (outcomes: readonly Outcome[]): void => {
+    const next = (outcomes: Outcomes): void => {
       latest = this.#snapshotOf(outcomes);
       show();
     };
@@ -98,7 +96,7 @@ export class SubscribedQuery<T> implements LiveQuery<T> {
     this.#snapshot = LOADING;
   }
 
-  #snapshotOf(outcomes: readonly Outcome[]): LiveSnapshot<T> {
+  #snapshotOf(outcomes: Outcomes): LiveSnapshot<T> {
     try {
       return { status: "ready", value: this.#present(outcomes) };
     } catch (error) {

@@ -39,6 +39,48 @@ export type LiveQueries<Queries> = {
   ) => LiveQuery<Answer<Queries[Name]>>;
 };
 
+/** The entries that a live list has loaded. All are of one state. */
+export interface LoadedPages<Entry> {
+  readonly entries: readonly Entry[];
+  /** Whether the range has further entries, which `loadMore` adds. */
+  readonly more: boolean;
+  readonly isLoadingMore: boolean;
+}
+
+/** The pages of a query as one live list. No entry is missing or shown twice while entries come, go and move. */
+export interface LiveList<Entry> extends LiveQuery<LoadedPages<Entry>> {
+  /**
+   * Adds at least `limit` entries, or all that are left, and resolves when the list shows them or has failed. Does
+   * nothing without a listener or a loop. Rejects only with `LIMIT_EXCEEDED`, if the list cannot grow.
+   */
+  readonly loadMore: () => Promise<void>;
+}
+
+/** The queries of a service that take a range and return its page, as `db.livePages` gives them. */
+export type LiveLists<Queries> = {
+  readonly [Name in keyof Queries & string as "span" extends keyof Answer<Queries[Name]>
+    ? Name
+    : never]: ListOf<
+    NonNullable<Arguments<Queries[Name]>[0]>,
+    Answer<Queries[Name]> extends { readonly entries: readonly (infer Entry)[] } ? Entry : never
+  >;
+};
+
+type ListOf<Argument, Entry> =
+  TakesRange<Argument> extends true
+    ? (...argument: OptionalIfEmpty<WithoutCursors<Argument>>) => LiveList<Entry>
+    : "the query of a live list must take after, until and limit, and until may be null";
+
+type TakesRange<Argument> = "after" | "until" | "limit" extends keyof Argument
+  ? null extends Argument["until" & keyof Argument]
+    ? true
+    : false
+  : false;
+
+type WithoutCursors<Argument> = Argument extends unknown ? Omit<Argument, "after" | "until"> : never;
+type OptionalIfEmpty<Argument> =
+  Record<never, never> extends Argument ? [argument?: Argument] : [argument: Argument];
+
 /** The queries of a service, as `db.withCursor` gives them. */
 export type CursorQueries<Queries> = {
   readonly [Name in keyof Queries & string]: (

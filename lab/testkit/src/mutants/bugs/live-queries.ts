@@ -6,6 +6,7 @@ const SUBSCRIPTION_TESTS = "packages/client/src/live/subscription.test.ts";
 const QUERY_HINTS = "packages/client/src/live/query-hints.ts";
 const PUSH_MESSAGES = "packages/core/src/wire/clients/feed-keys.ts";
 const REPLICA = "packages/core/src/replica/reads/live";
+const LISTS = "packages/destiny/src/live";
 const SIMULATIONS = "lab/check/src/callers/live";
 
 /** Bugs of live queries. */
@@ -140,5 +141,21 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     find: "this.#runLoads.ownTicksOf(payer)",
     replace: "0",
     test: [`${REPLICA}/run-schedule.test.ts`, "the budget of"],
+  },
+  "live-list-shows-gap": {
+    title: "shows a list although one of its pages lacks the end of its range",
+    source: "docs/design.md#live-lists",
+    file: `${LISTS}/page-ranges.ts`,
+    find: "pages.every(({ next }) => next === null)",
+    replace: "true",
+    test: [`${LISTS}/live-lists.slow.test.ts`, "under random writes"],
+  },
+  "live-list-end-moves": {
+    title: "lets a new entry push the last one off a list",
+    source: "docs/design.md#live-lists",
+    file: `${LISTS}/page-ranges.ts`,
+    find: "!isSameCursor(page.next, end.cursor)",
+    replace: "false",
+    test: [`${LISTS}/live-lists.slow.test.ts`, "under random writes"],
   },
 }).map((bug) => ({ ...bug, callers: true }));
