@@ -27,3 +27,11 @@ test("a name that is passed over keeps its turn", () => {
   expect(queue.take("b")?.[1].word).toBe("b1");
   expect(drain(queue)).toEqual(["a1", "c1", "b2"]);
 });
+
+test("a loop over the names comes back to those that still have items", () => {
+  const queue = queueOf("ax1", "ay1", "bz1", "bz2", "cz1");
+  const taken: (string | undefined)[] = [];
+  for (const name of queue.names()) if (name !== "a") taken.push(queue.take(name)?.[1].word);
+  expect(taken).toEqual(["bz1", "cz1", "bz2"]);
+  expect([[...queue.names("a")], [...queue.names("b")]]).toEqual([["x", "y"], []]);
+});

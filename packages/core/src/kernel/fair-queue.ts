@@ -38,6 +38,15 @@ export class FairQueue<Item extends object> {
     return level instanceof Map ? [...level.values()].map(nextOf) : [];
   }
 
+  /**
+   * The first names in the order of their turns, or the second names under `first`. The iterator comes back to a name
+   * that still has items after a `take`.
+   */
+  names(first?: string): IteratorObject<string> {
+    const level = first === undefined ? this.#root : this.#root.get(first);
+    return (level instanceof Map ? level.keys() : [].values()) as IteratorObject<string>;
+  }
+
   /** Whether an item waits under this first name. */
   has(first: string): boolean {
     return this.#root.has(first);

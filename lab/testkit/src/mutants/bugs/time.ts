@@ -168,7 +168,7 @@ export const TIME_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "answers any number of a peer's questions",
     source: READS,
     file: "packages/core/src/replica/reads/certified/read-signer.ts",
-    find: "if (!this.#budget.allows(peer)) return false;",
+    find: "if (!this.#budget.hasTokens(peer)) return false;",
     test: ["lab/testkit/src/certified-reads.test.ts", "questions without an answer use up"],
   },
   "read-share-vetoes": {

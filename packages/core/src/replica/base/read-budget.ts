@@ -1,4 +1,5 @@
 import type { Digest, Micros } from "../../kernel/ids.ts";
+import { TokenBuckets } from "../../kernel/token-bucket.ts";
 import { accountOf } from "../../wire/clients/user-id.ts";
 import type { ReadSource } from "./read-source.ts";
 
@@ -22,43 +23,10 @@ export function measuredCostOf(source: ReadSource): number {
   return source.takeEffort?.() ?? 0;
 }
 
-/**
- * Counts the units of work that each party (a client or a peer) has caused. Each tick subtracts
- * `unitsPerTick`. A party whose count is at or above `unitsPerTick` must wait.
- */
-export class ReadBudget<Party> {
-  readonly #unitsPerTick: number;
-  readonly #spent = new Map<Party, number>();
-
-  constructor(unitsPerTick: number) {
-    this.#unitsPerTick = unitsPerTick;
-  }
-
-  /** Whether a tick would change nothing. */
-  get isIdle(): boolean {
-    return this.#spent.size === 0;
-  }
-
-  allows(party: Party): boolean {
-    return (this.#spent.get(party) ?? 0) < this.#unitsPerTick;
-  }
-
-  spend(party: Party, units: number): void {
-    if (units > 0) this.#spent.set(party, (this.#spent.get(party) ?? 0) + units);
-  }
-
-  tick(): void {
-    for (const [party, spent] of this.#spent) {
-      if (spent > this.#unitsPerTick) this.#spent.set(party, spent - this.#unitsPerTick);
-      else this.#spent.delete(party);
-    }
-  }
-}
-
-/** A budget for each account. One user gets half of the organisation's. */
-export class CallerBudget extends ReadBudget<Digest> {
-  override allows(caller: Digest): boolean {
-    return super.allows(caller) && super.allows(accountOf(caller));
+/** A token bucket for each account. One user gets half of the organisation's tokens. */
+export class CallerBudget extends TokenBuckets<Digest> {
+  override hasTokens(caller: Digest): boolean {
+    return super.hasTokens(caller) && super.hasTokens(accountOf(caller));
   }
 
   override spend(caller: Digest, units: number): void {

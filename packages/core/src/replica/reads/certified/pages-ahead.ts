@@ -1,7 +1,8 @@
 import { type Digest, type Micros, peersOf } from "../../../kernel/ids.ts";
 import type { PeerLinks } from "../../../kernel/peer-links.ts";
+import { TokenBucket } from "../../../kernel/token-bucket.ts";
 import { ReadFollow } from "../../../wire/clients/read-messages.ts";
-import { ReadBudget, TICK_MICROS } from "../../base/read-budget.ts";
+import { TICK_MICROS } from "../../base/read-budget.ts";
 import type { ReadSource } from "../../base/read-source.ts";
 import { FOLLOW_LIMITS, FollowedRead, type PageRequest, pageRequestOf } from "./followed-read.ts";
 import type { ReadCollector, ReadCollectorOptions } from "./read-collector.ts";
@@ -31,7 +32,7 @@ interface Followed {
 export class PagesAhead {
   readonly #options: PagesAheadOptions;
   readonly #collector: ReadCollector;
-  readonly #budget = new ReadBudget<null>(FOLLOW_LIMITS.unitsPerTick);
+  readonly #budget = new TokenBucket(FOLLOW_LIMITS.unitsPerTick);
   readonly #followed = new Map<Digest, Followed>();
   #roundTripInTick: Micros | undefined;
 
@@ -41,7 +42,7 @@ export class PagesAhead {
   }
 
   get isIdle(): boolean {
-    return this.#followed.size === 0 && this.#budget.isIdle;
+    return this.#followed.size === 0 && this.#budget.isFull;
   }
 
   /** Like `ReadSource.resolve`, but prefers a page that is under way. Follows a reader at the log's end. */
@@ -60,19 +61,16 @@ export class PagesAhead {
   onExecuted(): void {
     for (const { read, pages } of this.#followed.values()) {
       const { position, source } = read;
-      const question = this.#budget.allows(null) ? read.advance() : null;
+      const question = this.#budget.hasTokens ? read.advance() : null;
       if (question === null) continue;
       pages.set(position, { question, age: 0 });
-      this.#budget.spend(
-        null,
-        this.#collector.certify(source, question, () => undefined),
-      );
+      this.#budget.spend(this.#collector.certify(source, question, () => undefined));
     }
   }
 
   tick(): void {
     this.#roundTripInTick = undefined;
-    this.#budget.tick();
+    this.#budget.refill();
     for (const [name, { read, pages }] of this.#followed) {
       read.tick();
       if (read.used >= 1) this.#followed.delete(name);

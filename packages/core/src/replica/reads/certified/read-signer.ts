@@ -2,10 +2,11 @@ import type { Jobs } from "../../../effects/jobs.ts";
 import type { Port } from "../../../effects/port.ts";
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import { TokenBuckets } from "../../../kernel/token-bucket.ts";
 import { type ReadAsk, type ReadShare, subjectOf } from "../../../wire/clients/read-messages.ts";
 import { unlessMalformed } from "../../../wire/reader.ts";
 import type { Hash } from "../../../wire/value.ts";
-import { costOf, measuredCostOf, ReadBudget } from "../../base/read-budget.ts";
+import { costOf, measuredCostOf } from "../../base/read-budget.ts";
 import type { ReadSource } from "../../base/read-source.ts";
 import type { OwnShares } from "./own-shares.ts";
 
@@ -42,7 +43,7 @@ interface WaitingQuestion {
 export class ReadSigner {
   readonly #options: ReadSignerOptions;
   readonly #sources: ReadonlyMap<number, ReadSource>;
-  readonly #budget = new ReadBudget<ReplicaId>(PEER_UNITS_PER_TICK);
+  readonly #budget = new TokenBuckets<ReplicaId>(PEER_UNITS_PER_TICK);
   readonly #waitingByPeer = new Map<ReplicaId, Map<Digest, WaitingQuestion>>();
   readonly #shares: OwnShares;
   /** One function for each peer, so that a peer waits only once for a signature, however often it asks. */
@@ -55,7 +56,7 @@ export class ReadSigner {
   }
 
   get isIdle(): boolean {
-    return this.#waitingByPeer.size === 0 && this.#budget.isIdle;
+    return this.#waitingByPeer.size === 0 && this.#budget.isFull;
   }
 
   onAsk(from: ReplicaId, { topic, question }: ReadAsk): void {
@@ -87,7 +88,7 @@ export class ReadSigner {
   }
 
   tick(): void {
-    this.#budget.tick();
+    this.#budget.refill();
     for (const waiting of this.#waitingByPeer.values()) for (const asked of waiting.values()) asked.age += 1;
     this.retry();
   }
@@ -97,7 +98,7 @@ export class ReadSigner {
    * must wait.
    */
   #serve(peer: ReplicaId, subject: Digest, { source, question }: WaitingQuestion): boolean {
-    if (!this.#budget.allows(peer)) return false;
+    if (!this.#budget.hasTokens(peer)) return false;
     const units = this.#sendShare(peer, subject, source, question);
     this.#budget.spend(peer, (units ?? 0) + measuredCostOf(source));
     return units !== null;

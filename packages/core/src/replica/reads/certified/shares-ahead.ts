@@ -1,8 +1,8 @@
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
+import { TokenBuckets } from "../../../kernel/token-bucket.ts";
 import type { ReadFollow } from "../../../wire/clients/read-messages.ts";
 import { unlessMalformed } from "../../../wire/reader.ts";
-import { ReadBudget } from "../../base/read-budget.ts";
 import type { ReadSource } from "../../base/read-source.ts";
 import { FOLLOW_LIMITS, FollowedRead, pageRequestOf } from "./followed-read.ts";
 import type { ReadSigner, ReadSignerOptions } from "./read-signer.ts";
@@ -12,7 +12,7 @@ export class SharesAhead {
   readonly #options: ReadSignerOptions;
   readonly #sources: ReadonlyMap<number, ReadSource>;
   readonly #signer: ReadSigner;
-  readonly #budget = new ReadBudget<ReplicaId>(FOLLOW_LIMITS.unitsPerTick);
+  readonly #budget = new TokenBuckets<ReplicaId>(FOLLOW_LIMITS.unitsPerTick);
   readonly #readsByPeer = new Map<ReplicaId, Map<Digest, FollowedRead>>();
 
   constructor(options: ReadSignerOptions, sources: ReadonlyMap<number, ReadSource>, signer: ReadSigner) {
@@ -22,7 +22,7 @@ export class SharesAhead {
   }
 
   get isIdle(): boolean {
-    return this.#readsByPeer.size === 0 && this.#budget.isIdle;
+    return this.#readsByPeer.size === 0 && this.#budget.isFull;
   }
 
   onFollow(from: ReplicaId, { topic, request }: ReadFollow): void {
@@ -42,14 +42,14 @@ export class SharesAhead {
   onExecuted(): void {
     for (const [peer, reads] of this.#readsByPeer) {
       for (const read of reads.values()) {
-        const question = this.#budget.allows(peer) ? read.advance() : null;
+        const question = this.#budget.hasTokens(peer) ? read.advance() : null;
         if (question !== null) this.#budget.spend(peer, this.#signer.offer(peer, read.source, question));
       }
     }
   }
 
   tick(): void {
-    this.#budget.tick();
+    this.#budget.refill();
     for (const [peer, reads] of this.#readsByPeer) {
       for (const [name, read] of reads) {
         read.tick();

@@ -1,11 +1,12 @@
 import type { Digest } from "../../../kernel/ids.ts";
+import { TokenBucket } from "../../../kernel/token-bucket.ts";
 import { type Callers, isUser, Rooms } from "../../../wire/clients/accounts.ts";
 import { type CertifiedRead, ReadRefusal } from "../../../wire/clients/client-reads.ts";
 import { subjectOf } from "../../../wire/clients/read-messages.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import { unlessMalformed } from "../../../wire/reader.ts";
 import type { Hash } from "../../../wire/value.ts";
-import { CallerBudget, ReadBudget } from "../../base/read-budget.ts";
+import { CallerBudget } from "../../base/read-budget.ts";
 import type { ClientRead, ReadSource } from "../../base/read-source.ts";
 import type { PagesAhead } from "./pages-ahead.ts";
 import type { ReadCollector } from "./read-collector.ts";
@@ -70,7 +71,7 @@ export class WaitingReads {
   });
   /** By organisation, in the order in which they are served in this tick. */
   readonly #queues = new Map<Digest | null, Queue>([[null, new Queue()]]);
-  readonly #totalBudget = new ReadBudget<null>(UNITS_PER_TICK);
+  readonly #totalBudget = new TokenBucket(UNITS_PER_TICK);
   readonly #clientBudget = new CallerBudget(CLIENT_UNITS_PER_TICK);
   #hasResolvedThisTick = false;
   #ticks = 0;
@@ -86,8 +87,8 @@ export class WaitingReads {
     return (
       this.#reads.size === 0 &&
       !this.#hasResolvedThisTick &&
-      this.#totalBudget.isIdle &&
-      this.#clientBudget.isIdle
+      this.#totalBudget.isFull &&
+      this.#clientBudget.isFull
     );
   }
 
@@ -139,8 +140,8 @@ export class WaitingReads {
   tick(): void {
     this.#ticks += 1;
     this.#hasResolvedThisTick = false;
-    this.#totalBudget.tick();
-    this.#clientBudget.tick();
+    this.#totalBudget.refill();
+    this.#clientBudget.refill();
     for (const [read, { endTick }] of this.#reads) {
       if (endTick > this.#ticks) break;
       this.#end(read, ReadRefusal.Nothing);
@@ -174,7 +175,7 @@ export class WaitingReads {
   /** Resolves due groups until this tick's budget is spent. Returns whether all due groups were resolved. */
   #resolveWithinBudget(queue: Queue): boolean {
     for (const group of queue.due) {
-      if (queue.resolvedThisTick >= RESOLVED_PER_TICK_MAX || !this.#totalBudget.allows(null)) return false;
+      if (queue.resolvedThisTick >= RESOLVED_PER_TICK_MAX || !this.#totalBudget.hasTokens) return false;
       queue.due.delete(group);
       queue.resolvedThisTick += 1;
       this.#hasResolvedThisTick = true;
@@ -198,7 +199,7 @@ export class WaitingReads {
     group.isCertifying = true;
     const done = (read: CertifiedRead | null): void => this.#endAll(group, read ?? ReadRefusal.Unavailable);
     const units = this.#collector.certify(source, resolved.question, done);
-    this.#totalBudget.spend(null, units);
+    this.#totalBudget.spend(units);
     this.#clientBudget.spend(payer, units);
   }
 
@@ -207,7 +208,7 @@ export class WaitingReads {
    * first.
    */
   #payerAmong(callers: Iterable<Digest>): Digest | undefined {
-    for (const caller of callers) if (this.#clientBudget.allows(caller)) return caller;
+    for (const caller of callers) if (this.#clientBudget.hasTokens(caller)) return caller;
     return undefined;
   }
 

@@ -1,7 +1,7 @@
 import { SetMap } from "../../../kernel/containers/set-map.ts";
 import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { Loads } from "./loads.ts";
-import { RunTurns } from "./run-turns.ts";
+import { RunQueue } from "./run-queue.ts";
 
 /** The shortest interval between two common slots of a run, so that a busy entry does not flood its watchers. */
 const INTERVAL_TICKS_MIN = 0.5;
@@ -45,9 +45,9 @@ interface Plan {
  */
 export class RunSchedule<Run extends ScheduledRun> {
   readonly #loads = new Loads();
-  /** The part of the waiting work that the budgets of `#turns` limit. */
+  /** The part of the waiting work that the budgets of `#queue` limit. */
   readonly #runLoads = new Loads();
-  readonly #turns = new RunTurns<Run>();
+  readonly #queue = new RunQueue<Run>();
   readonly #plans = new Map<Run, Plan>();
   readonly #unplanned = new Set<Run>();
   readonly #bySlot = new SetMap<SequenceNumber, Run>();
@@ -59,7 +59,7 @@ export class RunSchedule<Run extends ScheduledRun> {
 
   /** Whether a tick would change nothing. */
   get isIdle(): boolean {
-    return this.#plans.size === 0 && this.#loads.isIdle && this.#turns.isIdle;
+    return this.#plans.size === 0 && this.#loads.isIdle && this.#queue.isIdle;
   }
 
   has(run: Run): boolean {
@@ -80,13 +80,13 @@ export class RunSchedule<Run extends ScheduledRun> {
     this.#plans.delete(run);
     this.#count(run.payer, plan, -1);
     this.#unplanned.delete(run);
-    this.#turns.remove(run);
+    this.#queue.remove(run);
     this.#stopWaiting(run, plan);
   }
 
   /** Counts the work of a run, and that of sending its result. Only the former holds up the replica. */
   spend(payer: Digest, runUnits: number, sendUnits: number): void {
-    this.#turns.spend(payer, runUnits);
+    this.#queue.spend(payer, runUnits);
     this.#loads.spend(payer, runUnits + sendUnits);
   }
 
@@ -95,7 +95,7 @@ export class RunSchedule<Run extends ScheduledRun> {
     this.#meanSlots += RATE_WEIGHT * (this.#slotsInTick - this.#meanSlots);
     this.#slotsInTick = 0;
     this.#loads.tick();
-    this.#turns.tick();
+    this.#queue.tick();
     this.#wake(this.#byTick.get(this.#ticks));
   }
 
@@ -106,7 +106,7 @@ export class RunSchedule<Run extends ScheduledRun> {
   runDue(slots: SlotRange, begin: (run: Run, intervalTicks: number) => void): boolean {
     this.#reach(slots.last);
     if (this.#unplanned.size > 0) this.#planAll(slots);
-    return this.#turns.take((run) => {
+    return this.#queue.take((run) => {
       const plan = this.#plans.get(run) as Plan;
       // The slot may have passed while the run waited for its turn.
       if (!this.#isDue(plan, slots) && !this.#plan(run, slots)) return;
@@ -154,7 +154,7 @@ export class RunSchedule<Run extends ScheduledRun> {
     const due = [...this.#unplanned].filter((run) => this.#plan(run, slots));
     this.#unplanned.clear();
     due.sort((a, b) => periodOf(slots.last + b.phase) - periodOf(slots.last + a.phase));
-    for (const run of due) this.#turns.add(run);
+    for (const run of due) this.#queue.add(run);
   }
 
   /** Returns whether the run may begin now. Otherwise the run waits for its slot or its tick. */

@@ -2,6 +2,7 @@ import type { Jobs } from "../../../effects/jobs.ts";
 import type { Port } from "../../../effects/port.ts";
 import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest, ReplicaId } from "../../../kernel/ids.ts";
+import { TokenBucket, TokenBuckets } from "../../../kernel/token-bucket.ts";
 import { type Callers, isUser } from "../../../wire/clients/accounts.ts";
 import {
   type QueryBundle,
@@ -12,7 +13,7 @@ import {
 } from "../../../wire/clients/unanimous-reads.ts";
 import type { Hash } from "../../../wire/value.ts";
 import { isBefore, type OrderPosition } from "../../base/order-position.ts";
-import { CallerBudget, ReadBudget } from "../../base/read-budget.ts";
+import { CallerBudget } from "../../base/read-budget.ts";
 import { planRead, type ReadReason } from "../../base/read-plan.ts";
 import type { BundleRunner, Findings } from "./bundle-runner.ts";
 import { VOUCH_LIMITS } from "./limits.ts";
@@ -75,8 +76,8 @@ export class Voucher {
   readonly #waiting = new Set<OpenBundle>();
   /** A collector may name any caller, and must not use up that caller's budget at other collectors. */
   readonly #clients: readonly CallerBudget[];
-  readonly #collectors = new ReadBudget<ReplicaId>(VOUCH_LIMITS.collectorUnits);
-  readonly #total = new ReadBudget<null>(VOUCH_LIMITS.totalUnits);
+  readonly #collectors = new TokenBuckets<ReplicaId>(VOUCH_LIMITS.collectorUnits);
+  readonly #total = new TokenBucket(VOUCH_LIMITS.totalUnits);
   /** The leaves that wait for {@link signReady}, by collector. */
   readonly #ready = new Map<ReplicaId, VouchLeaf[]>();
   #hasExecuted = false;
@@ -95,7 +96,7 @@ export class Voucher {
   }
 
   get isIdle(): boolean {
-    return !this.#hasOpen && [...this.#clients, this.#collectors, this.#total].every(({ isIdle }) => isIdle);
+    return !this.#hasOpen && [...this.#clients, this.#collectors, this.#total].every(({ isFull }) => isFull);
   }
 
   /** Answers once `after` has executed. Returns the results if the bundle has run at once. */
@@ -158,7 +159,7 @@ export class Voucher {
 
   tick(): void {
     this.#ticks += 1;
-    for (const budget of [...this.#clients, this.#collectors, this.#total]) budget.tick();
+    for (const budget of [...this.#clients, this.#collectors, this.#total]) budget.refill();
     for (const all of this.#open)
       for (const open of all.values()) if (open.endTick <= this.#ticks) this.#close(open);
   }
@@ -234,13 +235,14 @@ export class Voucher {
     const units = this.#runner.units + fixedUnits;
     this.#clients[collector]?.spend(payer, payerFactor * units);
     this.#collectors.spend(collector, units);
-    this.#total.spend(null, units);
+    this.#total.spend(units);
   }
 
   #hasBudget(open: OpenBundle): boolean {
     const isAllowed =
-      this.#clients[open.collector]?.allows(open.payer) === true && this.#collectors.allows(open.collector);
-    return isAllowed && this.#total.allows(null);
+      this.#clients[open.collector]?.hasTokens(open.payer) === true &&
+      this.#collectors.hasTokens(open.collector);
+    return isAllowed && this.#total.hasTokens;
   }
 
   #refuse(open: OpenBundle, reason: ReadReason): undefined {
