@@ -97,7 +97,7 @@ export const replicaSubfolders = {
     "quota",
   ],
   execution: ["invocation", "time"],
-  intake: ["gate"],
+  intake: ["admission-control"],
   checkpoints: ["transfer", "forms"],
   reads: ["served", "certified", "unanimous", "barriers", "live", "gateway"],
 };

@@ -21,7 +21,7 @@ async function change({ admin }: Hosts, victim: Host, ...args: readonly string[]
   expect(await ended).toMatch(/has a stable checkpoint/);
 }
 
-/** Draws the keys of a new machine, starts it, and gives its card to the administrator. */
+/** Generates the keys of a new machine, starts it, and gives its card to the administrator. */
 async function prepare({ admin }: Hosts, machine: Host): Promise<void> {
   copyFileSync(join(admin.folder, "cluster/client.json"), join(machine.folder, "client.json"));
   const where = ["--host", machine.address, "--base-port", "7100"];

@@ -32,7 +32,7 @@ test("a client sends a value again if it was lost, and not if the reply was lost
   expect(seen.values).toBe(2);
 });
 
-test("the sessions of a key that leaves its permits unused make no other client wait", async () => {
+test("the sessions of a key that leaves its credits unused make no other client wait", async () => {
   const cluster = shared();
   const pool = new LinkPool((await cluster.client()).cluster);
   /** Records the gate's answers. A session that `holdsBack` sends no request. */

@@ -4,8 +4,8 @@ import { clusterDescriptionToJson } from "@destiny/client/cluster-description";
 import { present } from "@destiny/core/kernel/invariant";
 import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
-import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { TreeHashing } from "@destiny/core/state-tree/tree-hashing";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { describeCluster } from "@destiny/node/genesis/describe-cluster";
@@ -92,7 +92,7 @@ async function exportInMove({ at }: Samples, restored: string): Promise<{ file: 
   tree.move?.step();
   expect(Object.values(present(tree.move, "an unfinished move").progress)).not.toContain(0);
   const { root } = tree.capture();
-  const sealing = new Sealing(root, hot);
+  const sealing = new TreeHashing(root, hot);
   sealing.advance(Number.POSITIVE_INFINITY);
 
   const { genesis } = new LocalCluster(restored);

@@ -22,8 +22,11 @@ test("the manual's steps erase a value from all files, and lose no later event",
   };
   const db = await connect(directory);
   onTestFinished(() => db.close());
-  const keepHistory = encodeOperation(OperationKind.Command, encodeEtcdRequest({ type: "puts", puts: [] }));
-  await (await cluster.client()).submit(keepHistory);
+  const keepRevisionLog = encodeOperation(
+    OperationKind.Command,
+    encodeEtcdRequest({ type: "puts", puts: [] }),
+  );
+  await (await cluster.client()).submit(keepRevisionLog);
   await db.put("kept", "yes");
   await db.put("password", SECRET);
   expect(await db.get("password")).toBe(SECRET);

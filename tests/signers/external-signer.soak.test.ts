@@ -218,7 +218,7 @@ test("beside a signer in memory a killed replica goes on, an old store is refuse
   await votes("r1", "r2");
 });
 
-test("a lost signer is replaced only with approval, and restarts, exports and audits execute its admission", async () => {
+test("a lost signer is replaced only with approval, and restarts, exports and audits execute its readmission", async () => {
   await replaceSigner("r0", 0, "s0", "s0b");
   await votes("r0", "r2");
   await bed.exit("r0", "SIGKILL");

@@ -1,6 +1,6 @@
 // Makes a coordinator propose each round of the clients as one batch, whatever the speed of the machine.
 import { BatchPacer } from "@destiny/core/effects/batch-pacer";
-import { Places } from "@destiny/core/replica/intake/gate/places";
+import { CreditPool } from "@destiny/core/replica/intake/admission-control/credit-pool";
 import { RequestQueue } from "@destiny/core/replica/intake/request-queue";
 
 /** A round with fewer commands than stated, such as one with reads, ends when none has arrived for this long. */
@@ -16,8 +16,8 @@ export function expectRoundsOf(commands) {
   missing = 0;
 }
 
-// On a slow machine the gate would have fewer places than a round has requests.
-Object.defineProperty(Places.prototype, "isFull", { get: () => false });
+// On a slow machine admission control would have fewer credits than a round has requests.
+Object.defineProperty(CreditPool.prototype, "isFull", { get: () => false });
 
 const { add } = RequestQueue.prototype;
 RequestQueue.prototype.add = function (request, ours) {
@@ -32,7 +32,7 @@ RequestQueue.prototype.add = function (request, ours) {
 
 const { ready } = BatchPacer.prototype;
 BatchPacer.prototype.ready = function (waiting) {
-  // The O-primary has a pacer too, but no gate at which a crowd could wait.
+  // The O-primary has a pacer too, but no admission control, so no crowd waits there.
   if (waiting.isCrowd === undefined || waiting.count === 0) return ready.call(this, waiting);
   if (missing > 0 && performance.now() - arrivedAt > QUIET_MILLIS) missing = 0;
   const full = waiting.full || missing <= 0;

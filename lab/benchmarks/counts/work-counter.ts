@@ -80,7 +80,7 @@ const WRITING_TURNS = 10;
 /** The period of the replicas' status messages. */
 const IDLE_MILLIS = 1_000;
 /** The part of a load's rounds that runs before the count, so that the count has no first use of a client or a connection. */
-const WARMUP_SHARE = 1 / 4;
+const WARMUP_FRACTION = 1 / 4;
 
 /** Counts every call of a function in a cluster with the `nodeOptions` {@link COUNTING}, which make it several times slower. Linux only. */
 export class WorkCounter {
@@ -96,7 +96,7 @@ export class WorkCounter {
     const clients = await load.connect(this.#cluster);
     try {
       const entry = (load.usesGateway ? this.#cluster.gatewayPid : undefined) ?? this.#cluster.replicaPids[0];
-      await send(clients, Math.ceil(rounds * WARMUP_SHARE), entry);
+      await send(clients, Math.ceil(rounds * WARMUP_FRACTION), entry);
       const idle = await this.idleWork();
       const before = await this.#cluster.status();
       const round = clients.senders.length * load.bundle;

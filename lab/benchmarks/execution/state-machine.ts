@@ -70,7 +70,7 @@ export class StateMachine {
       },
     });
     // Only rounds of clock readings repay work, and there are none here.
-    this.#state.turns.allowanceOf = () => Number.POSITIVE_INFINITY;
+    this.#state.workLimiter.allowanceOf = () => Number.POSITIVE_INFINITY;
     this.#nodes = new HotNodes(hash, store);
     this.#form = new TreeForm(this.#nodes, this.#state);
     this.#work = new CheckpointWork(parameters.checkpointBytes, this.#state.quota, rulesOf(parameters));

@@ -5,7 +5,7 @@ import type { Table } from "../peers/record.ts";
 import { limitOf, nameOf, OVERLOAD_FACTOR, type Run, SYSTEMS, VALUE_BYTES } from "./record.ts";
 
 /** Above this share, a run may show the limit of the processors and not that of the links. */
-const BUSY_SHARE_MAX = 0.9;
+const BUSY_FRACTION_MAX = 0.9;
 
 /** A system's name, colour and symbol in the figures of the experiments. */
 export function styleOf(system: string): ReturnType<typeof shownAs> {
@@ -33,7 +33,9 @@ export function lineOf(run: Run): string {
 export function conditionsOf(points: readonly Run[]): string {
   if (points.length === 0) return "No run is recorded for this version.";
   const all = (read: (run: Run) => string | number): string => [...new Set(points.map(read))].join(" and ");
-  const busy = points.filter(({ busyShare }) => busyShare > BUSY_SHARE_MAX).map(({ replicas }) => replicas);
+  const busy = points
+    .filter(({ busyShare }) => busyShare > BUSY_FRACTION_MAX)
+    .map(({ replicas }) => replicas);
   const hasFailures = points.some(({ failures }) => sumOf(Object.values(failures)) > 0);
   return [
     `Accepted puts of ${VALUE_BYTES / 1_024} KiB per second on links of ${all(({ mbit }) => mbit)} Mbit/s, one run each.`,

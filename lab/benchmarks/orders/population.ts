@@ -5,7 +5,7 @@ import { lastNameOf, numbersTo, type Sizes, skewed } from "./workload.ts";
 
 const FILLED_AT = Date.UTC(2026, 0);
 const FIRST_PAYMENT = 1_000;
-const DELIVERED_SHARE = 0.7;
+const DELIVERED_FRACTION = 0.7;
 
 export function* populationOf(sizes: Sizes): Generator<Row> {
   const received = FIRST_PAYMENT * sizes.customers;
@@ -61,7 +61,7 @@ function* ordersOf(sizes: Sizes, supplier: number, district: number): Generator<
     const key = [supplier, district, at + 1];
     const enteredAt = FILLED_AT;
     const lineCount = uniform(5, 15);
-    const isDelivered = at < DELIVERED_SHARE * sizes.customers;
+    const isDelivered = at < DELIVERED_FRACTION * sizes.customers;
     const [carrier, deliveredAt] = isDelivered ? [uniform(1, 10), enteredAt] : [null, null];
     yield ["orders", key, { customer, enteredAt, carrier, lineCount, isLocal: true }];
     if (!isDelivered) yield ["undelivered", key, {}];

@@ -293,7 +293,7 @@ test.each(["restart", "state transfer"])("a replica serves and signs the events 
     parameters: { checkpointPeriod: 4, orderWindow: 16, eventsKept: 24 },
   });
   const commands = numbered(40);
-  for (const host of scene.world.hosts) host.disk.historySlotsMax = 0;
+  for (const host of scene.world.hosts) host.disk.retainedSlotsMax = 0;
   for (const command of commands) {
     if (command === "2" && how !== "restart") scene.simulation.crash(2);
     scene.emit(command);

@@ -4,7 +4,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Random } from "@destiny/core/kernel/random";
 import type { Parameters } from "@destiny/core/parameters";
 import type { HistoryObserver } from "@destiny/core/replica/base/history-observer";
-import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
+import type { MemoryOrigin } from "@destiny/core/replica/base/rollback-detection";
 import type { Replica } from "@destiny/core/replica/replica";
 import type { ClientPolicy } from "@destiny/core/replica/state/clients/client-policy";
 import type { Identities } from "@destiny/core/replica/state/members/membership";

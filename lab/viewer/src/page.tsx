@@ -14,7 +14,7 @@ import { Toolbar } from "./toolbar.tsx";
 import { type Actions, useSelection } from "./use-selection.ts";
 import { count, moment } from "./words.ts";
 
-const PAN_SHARE = 0.2;
+const PAN_FRACTION = 0.2;
 
 /** The whole page. Parts that do not depend on the span are kept, so that a pan or a zoom only draws the diagram. */
 export function Page({ model }: { readonly model: Model }): JSX.Element {
@@ -122,8 +122,8 @@ function useKeys(scene: Scene, actions: Actions): void {
       "=": zoomIn,
       s: zoomOut,
       "-": zoomOut,
-      a: () => actions.move((span) => panned(span, -PAN_SHARE)),
-      d: () => actions.move((span) => panned(span, PAN_SHARE)),
+      a: () => actions.move((span) => panned(span, -PAN_FRACTION)),
+      d: () => actions.move((span) => panned(span, PAN_FRACTION)),
       0: () => actions.move(() => scene.model.whole),
       arrowright: () => actions.step(scene, 1),
       arrowleft: () => actions.step(scene, -1),

@@ -17,7 +17,7 @@ export const LIBRARY_WORDS: AdviceWords = {
 };
 
 /**
- * What to do if the cluster refuses the key with this id, or a drawn key. It ends with a command, so no full
+ * What to do if the cluster refuses the key with this id, or a generated key. It ends with a command, so no full
  * stop may follow.
  */
 export function admissionAdvice(id: string | undefined, { command, cluster, keyless }: AdviceWords): string {

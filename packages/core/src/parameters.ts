@@ -112,7 +112,7 @@ export interface Parameters {
    */
   readonly quotaBytes?: number | undefined;
   /**
-   * The size above which the store compacts etcd's history. If absent: 1 GiB, and at most half of the room
+   * The size above which the store compacts etcd's revisions. If absent: 1 GiB, and at most half of the room
    * that the data leave in the quota and on the disks.
    */
   readonly historyBytesKept?: number | undefined;

@@ -30,7 +30,7 @@ type Execute = Transport["execute"];
 
 /** What a connection's calls with idempotency keys depend on. */
 export interface KeyedSettings {
-  /** Undefined if the connection has drawn its key. */
+  /** Undefined if the connection has generated its key. */
   readonly salt: string | undefined;
   readonly timeoutMillis: number;
   readonly ageMillis: number | undefined;

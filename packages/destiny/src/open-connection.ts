@@ -187,7 +187,7 @@ function checkSeed(seed: Uint8Array): Uint8Array {
   throw new RangeError(`a key has ${SEED_BYTES} bytes, not ${seed.length}`);
 }
 
-/** Through a gateway, a refusal is that gateway's word: the command may have gone on all the same. */
+/** Through a gateway, a refusal is only that gateway's claim: the command may have gone on all the same. */
 function rethrowDoubted(error: unknown): never {
   const told = toDestinyError(error);
   if (!(error instanceof RefusedError && told instanceof DestinyError) || error.replicas.length === 0)

@@ -45,7 +45,7 @@ export interface SignerCryptography {
   openIdentity(seed: string): IdentitySigner & { readonly publicKey: Uint8Array };
   /** Throws `ConfigurationError` if the scheme is not supported or the secret is out of range. */
   openShareKey(scheme: SchemeKind, secret: string): ShareKey;
-  /** Throws `ConfigurationError` if a signer cannot draw a secret of this scheme by itself. */
+  /** Throws `ConfigurationError` if a signer cannot generate a secret of this scheme by itself. */
   drawShareSecret(scheme: SchemeKind): string;
   close(): Promise<void>;
 }

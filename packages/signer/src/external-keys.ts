@@ -21,7 +21,7 @@ export interface HostBinding extends Pick<SignerKey, "replica" | "instances"> {
   readonly hostCertificate: string;
 }
 
-/** Draws the keys of a new external signer, and signs their card. Writes nothing. */
+/** Generates the keys of a new external signer, and signs their card. Writes nothing. */
 export function drawExternalKeys(
   { tier, address, scheme }: Pick<SignerCard, "tier" | "address" | "scheme">,
   cryptography: SignerCryptography,

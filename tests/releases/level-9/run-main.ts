@@ -5,8 +5,12 @@ import { Random } from "@destiny/core/kernel/random";
 import type { ObservedCall } from "@destiny/core/replica/execution/operation-runner";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { changeOf, digestOfChange, encodeChange } from "@destiny/core/wire/members/change";
 import { readyFields } from "@destiny/core/wire/members/ready";
+import {
+  digestOfReconfiguration,
+  encodeReconfiguration,
+  reconfigurationOf,
+} from "@destiny/core/wire/members/reconfiguration";
 import { DISK_ROUND } from "@destiny/core/wire/peers/clock-reading";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
@@ -113,10 +117,10 @@ function upgrade(stage: Stage, epoch: number): void {
   // The state keeps the description, and the true one has the random keys of this run.
   const description = Uint8Array.of(epoch);
   const change = { epoch, serial: stage.state.epoch.serial + 1, description, required: HOSTS.map(keyOf) };
-  const digest = digestOfChange(change, digestOf);
+  const digest = digestOfReconfiguration(change, digestOf);
   const approvals = [{ key: ADMINISTRATOR, signature: new Uint8Array(64), valid: null }];
-  const proposal = request("operator", timestamp, [encodeChange({ change, digest, approvals })]);
-  for (const approval of changeOf(proposal)?.approvals ?? []) approval.valid = true;
+  const proposal = request("operator", timestamp, [encodeReconfiguration({ change, digest, approvals })]);
+  for (const approval of reconfigurationOf(proposal)?.approvals ?? []) approval.valid = true;
   execute(stage, proposal);
   for (const host of HOSTS) {
     const ready = readyFields(keyOf(host), { ...change, change: digest });

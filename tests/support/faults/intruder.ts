@@ -6,17 +6,17 @@ import { ROOT } from "@destiny/core/kernel/ids";
 import { clientStatementOf } from "@destiny/core/wire/clients/client-checks";
 import { Request } from "@destiny/core/wire/clients/request";
 import { toHex } from "@destiny/core/wire/hex";
-import { Admission, encodeAdmission } from "@destiny/core/wire/members/admission";
+import { encodeReadmission, Readmission } from "@destiny/core/wire/members/readmission";
 import { Forward } from "@destiny/core/wire/peers/forward";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
 import { connectExternalSigner } from "@destiny/crypto/trusted/external-client";
 import {
   type ApprovalFile,
-  admissionApprovalsOf,
   approvedStatementOf,
   NO_EVIDENCE,
   readApprovalFile,
+  readmissionApprovalsOf,
 } from "@destiny/node/configuration/approval-file";
 import { loadReplicaConfiguration } from "@destiny/node/configuration/replica-configuration";
 import { readSignerCard } from "@destiny/node/configuration/signer-card";
@@ -104,8 +104,8 @@ async function equivocate(): Promise<object> {
 }
 
 /**
- * Sends the peers admissions of the signer in `own/`: without approvals, with those of the replica's keys, and with the approvals in these
- * files, which it also repeats. It goes around the replica's code, which would not send an admission that lacks approvals.
+ * Sends the peers readmissions of the signer in `own/`: without approvals, with those of the replica's keys, and with the approvals in these
+ * files, which it also repeats. It goes around the replica's code, which would not send a readmission that lacks approvals.
  */
 async function admit(predecessor: string, timestamp: string, ...files: string[]): Promise<number> {
   const card = readSignerCard("own/signer-card.json");
@@ -135,19 +135,20 @@ async function admit(predecessor: string, timestamp: string, ...files: string[])
   }));
   const found = files.flatMap((file) => readApprovalFile(file).approvals);
   const lists = [[], own, forged, [...found, ...found, ...own]];
-  const frames = [null, ...lists.map((approvals) => admissionApprovalsOf({ ...none, approvals }, card))].map(
-    (approved) => {
-      const operation = encodeAdmission(new Admission(self.id, none.replaces, subsystem, approved));
-      const fields = {
-        client: digestOfHex(self.hostKey),
-        timestamp: Number(timestamp),
-        operations: [operation],
-      };
-      const sign = (digest: string) =>
-        keys[0]?.sign(clientStatementOf({ type: "request", digest }, preamble)) as Uint8Array;
-      return encodeFrame(ROOT, new Forward(Request.create(fields, digestOf, sign)));
-    },
-  );
+  const frames = [
+    null,
+    ...lists.map((approvals) => readmissionApprovalsOf({ ...none, approvals }, card)),
+  ].map((approved) => {
+    const operation = encodeReadmission(new Readmission(self.id, none.replaces, subsystem, approved));
+    const fields = {
+      client: digestOfHex(self.hostKey),
+      timestamp: Number(timestamp),
+      operations: [operation],
+    };
+    const sign = (digest: string) =>
+      keys[0]?.sign(clientStatementOf({ type: "request", digest }, preamble)) as Uint8Array;
+    return encodeFrame(ROOT, new Forward(Request.create(fields, digestOf, sign)));
+  });
   await sendToPeers(frames);
   return frames.length;
 }
@@ -171,7 +172,7 @@ async function sendToPeers(frames: readonly Uint8Array[]): Promise<void> {
     onLink: (peer, isUp) => void (isUp && linked.add(peer)),
   });
   await until("the peers link", () => linked.size === peers.length);
-  // A correct host repeats its admission in every status period, because a peer may drop one.
+  // A correct host repeats its readmission in every status period, because a peer may drop one.
   for (const frame of [...frames, ...frames, ...frames]) {
     mesh.broadcast(frame, null, true);
     await pause(200);

@@ -75,7 +75,7 @@ export class Consortium {
     await until(`${name} has ended`, () => !this.isRunning(name));
   }
 
-  /** Draws the keys of an organisation's server. A server that replaces a lost one keeps its address. */
+  /** Generates the keys of an organisation's server. A server that replaces a lost one keeps its address. */
   drawKeys(name: string, flags: string): Promise<string> {
     this.#nextPort += 10;
     const port = this.#ports.get(name) ?? this.#nextPort;

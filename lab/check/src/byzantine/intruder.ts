@@ -3,8 +3,8 @@ import { type Micros, type ReplicaId, ROOT } from "@destiny/core/kernel/ids";
 import { invariant, present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import { Request } from "@destiny/core/wire/clients/request";
-import type { AdmissionApprovals, Replacement } from "@destiny/core/wire/members/admission";
-import { Admission, encodeAdmission } from "@destiny/core/wire/members/admission";
+import type { ReadmissionApprovals, Replacement } from "@destiny/core/wire/members/readmission";
+import { encodeReadmission, Readmission } from "@destiny/core/wire/members/readmission";
 import { Forward } from "@destiny/core/wire/peers/forward";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
@@ -47,7 +47,7 @@ export function applyIntruders(harness: Harness, decisions: readonly Decision[],
 
 /**
  * Controls one replica's host, and cannot make the replica's signer break its rules. The intruder makes a
- * signer whose keys it knows, and asks for its admission. Then it runs the replica twice, each time for one
+ * signer whose keys it knows, and asks for its readmission. Then it runs the replica twice, each time for one
  * half of the others, while the network keeps the halves apart.
  */
 class Intruder {
@@ -60,7 +60,7 @@ class Intruder {
   /** The replica's real signer, and its disk at the intrusion. */
   readonly #real: { readonly subsystem: ThreshSign; readonly image: DiskImage };
   readonly #own: ThreshSign;
-  readonly #attempts: readonly (readonly [name: string, Admission])[];
+  readonly #attempts: readonly (readonly [name: string, Readmission])[];
   #timestamp = 0;
 
   constructor(harness: Harness, decision: IntruderDecision, tally: Tally) {
@@ -75,7 +75,7 @@ class Intruder {
     this.#real = { subsystem: this.#host.subsystem, image: this.#host.disk.image() };
     this.#own = this.#trust.unapprovedSubsystem(decision.replica);
     this.#attempts = this.#makeAttempts();
-    // The intruder's replica executes admissions that correct replicas refuse.
+    // The intruder's replica executes readmissions that correct replicas refuse.
     if (this.#trust.administrators !== undefined) this.#trust.estrange(decision.replica);
   }
 
@@ -95,7 +95,7 @@ class Intruder {
     engine.after(STEP_MICROS, () => this.step());
   }
 
-  #makeAttempts(): readonly (readonly [string, Admission])[] {
+  #makeAttempts(): readonly (readonly [string, Readmission])[] {
     const { replica } = this.#decision;
     const { allHostKeys, faults } = this.#harness;
     const { administrators } = this.#trust;
@@ -103,7 +103,7 @@ class Intruder {
     const subsystem = this.#trust.identities(replica, this.#own).own;
     const predecessor = real.bootEpoch;
     if (administrators === undefined)
-      return [["no approvals", new Admission(replica, predecessor, subsystem)]];
+      return [["no approvals", new Readmission(replica, predecessor, subsystem)]];
     const keyOf = (id: ReplicaId): string => present(allHostKeys[id % faults.n], "a host key");
     const all = falseApprovals({
       administrators,
@@ -114,20 +114,23 @@ class Intruder {
     });
     return shuffled(all.length, this.#random).map((index) => {
       const [name, approved] = present(all[index], "an attempt");
-      return [name, new Admission(replica, predecessor, subsystem, approved)];
+      return [name, new Readmission(replica, predecessor, subsystem, approved)];
     });
   }
 
   /**
-   * Sends the next admission to all replicas. The intruder's own replica proposes the admission if it can.
+   * Sends the next readmission to all replicas. The intruder's own replica proposes the readmission if it can.
    */
   #ask(): void {
     const { replica } = this.#decision;
     const { world, faults, allHostKeys } = this.#harness;
-    const [name, admission] = present(this.#attempts[this.#timestamp % this.#attempts.length], "an attempt");
+    const [name, readmission] = present(
+      this.#attempts[this.#timestamp % this.#attempts.length],
+      "an attempt",
+    );
     this.#timestamp += 1;
     const client = present(allHostKeys[replica], "a host key");
-    const fields = { client, timestamp: this.#timestamp, operations: [encodeAdmission(admission)] };
+    const fields = { client, timestamp: this.#timestamp, operations: [encodeReadmission(readmission)] };
     const { digest } = Request.create(fields, digestOf, () => UNSIGNED);
     const signed = this.#trust.certify(replica, this.#own, { type: "request", digest });
     invariant(signed.type === "certified", "a host signs every request");
@@ -183,11 +186,11 @@ export function hasOwnSigner({ plan, clones }: Harness): boolean {
  * By name: what an intruder sends in the place of approvals. The intruder has stolen the key of one
  * administrator, which is too few.
  */
-function falseApprovals(loot: Loot): [string, AdmissionApprovals | null][] {
+function falseApprovals(loot: Loot): [string, ReadmissionApprovals | null][] {
   const { administrators, wanted, present, neighbour, ownKey } = loot;
   const { keys, threshold } = administrators;
   const stolen = keys.slice(0, threshold - 1);
-  const signedBy = (...others: Digest[]): AdmissionApprovals =>
+  const signedBy = (...others: Digest[]): ReadmissionApprovals =>
     administrators.approve(wanted, [...stolen, ...others]);
   const byHost = signedBy(wanted.hostKey, ownKey);
   const renamed = byHost.approvals.map((approval, index) => ({ ...approval, key: keys[index] ?? ownKey }));

@@ -26,7 +26,7 @@ const permitAll = ({ uploadWait }: Notice): Partial<Notice> => ({
 
 const BEHAVIOURS: Record<CrowdPlan["fault"], Fault> = {
   none: {},
-  /** Gives no place, and says that one will soon be free. */
+  /** Gives no credit, and says that one will soon be free. */
   refuse: {
     keeps: ["submit"],
     notice: ({ uploadWait }) => ({
@@ -35,11 +35,11 @@ const BEHAVIOURS: Record<CrowdPlan["fault"], Fault> = {
       ...(uploadWait !== undefined && { uploadWait: 100_000 }),
     }),
   },
-  /** Permits every request, claims progress, and proposes none. */
+  /** Gives every request a credit, claims progress, and proposes none. */
   stall: { keeps: ["submit"], notice: permitAll },
   /** Welcomes clients, and then ignores them. */
   silent: { keeps: ["submit", "inquire", "assign"] },
-  /** Permits every request, however many wait. */
+  /** Gives every request a credit, however many wait. */
   permit: { notice: permitAll },
   delay: { delay: 900_000 },
   trickle: { linkFault: { bytesPerSecond: 8_000 } },

@@ -3,7 +3,7 @@ import type { Call } from "./ledger.ts";
 /** Service must be normal this many seconds after the trigger, plus the time that its backlog needs. */
 export const RECOVERY_SECONDS = 15;
 /** Service is normal if this share of the calls that begin in a window get prompt answers. */
-const PROMPT_SHARE = 0.9;
+const PROMPT_FRACTION = 0.9;
 const WINDOW_SECONDS = 5;
 /** A recovery counts once it has lasted this long. */
 const STEADY_SECONDS = 8;
@@ -50,6 +50,6 @@ export class Recovery {
     const prompt = begun.filter(
       ({ outcome, began, ended }) => outcome === "answered" && ended - began <= this.#terms.prompt,
     );
-    return prompt.length >= PROMPT_SHARE * begun.length;
+    return prompt.length >= PROMPT_FRACTION * begun.length;
   }
 }

@@ -1,5 +1,5 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";
 
 export interface Member extends MemberKeys {
@@ -24,10 +24,10 @@ export function encodeDescription(description: Description): Uint8Array {
   return new TextEncoder().encode(JSON.stringify(description));
 }
 
-const DECODED = new WeakMap<Change, Description>();
+const DECODED = new WeakMap<Reconfiguration, Description>();
 
 /** The description of a change that is no cancellation. */
-export function descriptionOf(change: Change): Description {
+export function descriptionOf(change: Reconfiguration): Description {
   const known =
     DECODED.get(change) ?? (JSON.parse(new TextDecoder().decode(change.description)) as Description);
   DECODED.set(change, known);
@@ -37,6 +37,6 @@ export function descriptionOf(change: Change): Description {
 /**
  * The entry of a machine in the description of a change; undefined if the change does not name the machine.
  */
-export function memberIn(change: Change, machine: number): Member | undefined {
+export function memberIn(change: Reconfiguration, machine: number): Member | undefined {
   return descriptionOf(change).members.find((member) => member.machine === machine);
 }

@@ -1,6 +1,10 @@
 import type { Digest } from "@destiny/core/kernel/ids";
 import type { Approval } from "@destiny/core/wire/members/approval";
-import { type ApprovedChange, type Change, digestOfChange } from "@destiny/core/wire/members/change";
+import {
+  type ApprovedReconfiguration,
+  digestOfReconfiguration,
+  type Reconfiguration,
+} from "@destiny/core/wire/members/reconfiguration";
 import { approvalStatement, lastingOf } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { FIRST_BOOT } from "@destiny/simulator/trust/signers";
@@ -56,7 +60,7 @@ export class Drafts {
   }
 
   /** The change with this serial number, with the signers that are admitted now. */
-  change(description: Description, serial: number, requiresAll: boolean): Change {
+  change(description: Description, serial: number, requiresAll: boolean): Reconfiguration {
     const { description: before, oracles, epoch } = this.#harness;
     const members = description.members.map((member) => {
       const position = before.members.findIndex(({ name }) => name === member.name);
@@ -71,14 +75,14 @@ export class Drafts {
     };
   }
 
-  cancellation(serial: number): Change {
+  cancellation(serial: number): Reconfiguration {
     return { epoch: this.#harness.epoch.number + 1, serial, description: new Uint8Array(0), required: [] };
   }
 
   /** The change with exactly as many approvals as it needs. */
-  approve(change: Change): ApprovedChange {
+  approve(change: Reconfiguration): ApprovedReconfiguration {
     const { keys, threshold } = this.#harness.epoch.administrators;
-    const digest = digestOfChange(change, digestOf);
+    const digest = digestOfReconfiguration(change, digestOf);
     return { change, digest, approvals: keys.slice(-threshold).map((key) => this.approval(key, digest)) };
   }
 

@@ -11,8 +11,8 @@ import type { ReplicaOptions } from "@destiny/core/replica/replica";
 import type { Identities } from "@destiny/core/replica/state/members/membership";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import type { Service } from "@destiny/core/service/interface/service";
-import type { ApprovedChange, Change } from "@destiny/core/wire/members/change";
 import type { Epoch } from "@destiny/core/wire/members/handover";
+import type { ApprovedReconfiguration, Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import { approvalStatement, lastingOf } from "@destiny/core/wire/statement";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
@@ -92,7 +92,7 @@ export class EpochHarness extends Harness {
   }
 
   /** The pending change of a running member that names this machine. */
-  changeNaming({ number }: HostedMachine): ApprovedChange | undefined {
+  changeNaming({ number }: HostedMachine): ApprovedReconfiguration | undefined {
     const changes = [...this.machines].flatMap(([id, { pending }]) => (this.serves(id) && pending) || []);
     const naming = changes.filter(({ change }) => memberIn(change, number) !== undefined);
     return naming.sort((a, b) => b.change.serial - a.change.serial)[0];
@@ -217,7 +217,7 @@ export class EpochHarness extends Harness {
    * A conversion changes a key that clients read. With applications it changes nothing, as the model would
    * count an event. A played service has its own conversion.
    */
-  #convert(change: Change, run: (body: Uint8Array) => void, service?: Service): boolean {
+  #convert(change: Reconfiguration, run: (body: Uint8Array) => void, service?: Service): boolean {
     const { conversion } = descriptionOf(change);
     if (conversion === "succeeds" && this.plan.applications !== true && this.played === undefined)
       run(encodePut("version", Uint8Array.of(change.epoch)));

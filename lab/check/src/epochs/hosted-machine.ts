@@ -1,5 +1,5 @@
 import type { EpochNews } from "@destiny/core/effects/effects";
-import type { ApprovedChange } from "@destiny/core/wire/members/change";
+import type { ApprovedReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
 import type { SimulatedDisk } from "@destiny/simulator/disk/disk";
 import type { MemberKeys } from "@destiny/simulator/trust/signers";
@@ -9,7 +9,7 @@ export interface HostedMachine {
   readonly number: number;
   readonly disk: SimulatedDisk;
   readonly signers: Map<MemberKeys["name"], ThreshSign>;
-  readonly pending: ApprovedChange | null;
+  readonly pending: ApprovedReconfiguration | null;
   start(): void;
   onCrashed(): void;
   onNews(news: EpochNews): void;

@@ -7,9 +7,9 @@ import { errorStack } from "@destiny/core/kernel/thrown";
 import type { MachinePorts, Role, RunStart } from "@destiny/core/replica/machine/machine-ports";
 import { MachineSteps } from "@destiny/core/replica/machine/machine-steps";
 import { Request } from "@destiny/core/wire/clients/request";
-import type { ApprovedChange } from "@destiny/core/wire/members/change";
 import { decodeHandover, encodeHandover, type Handover } from "@destiny/core/wire/members/handover";
 import { readyFields } from "@destiny/core/wire/members/ready";
+import type { ApprovedReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { lastingOf, requestStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ThreshSign } from "@destiny/signer/counters/threshsign";
@@ -60,7 +60,7 @@ export class Machine implements HostedMachine {
   /** The handovers in the machine's folder. Their number is the machine's epoch. */
   handovers: readonly Handover[] = [];
   /** The pending change, as the running replica last reported it. */
-  pending: ApprovedChange | null = null;
+  pending: ApprovedReconfiguration | null = null;
   sabotage: Sabotage | null = null;
   /** The name of the keys in the machine's folder; null while the folder has its first keys. */
   rotatedKeys: MemberKeys["name"] | null = null;
@@ -267,7 +267,7 @@ export class Machine implements HostedMachine {
   }
 
   /** Whether the description names the signer that runs here, and all required machines are up. */
-  #canRun({ change }: ApprovedChange): boolean {
+  #canRun({ change }: ApprovedReconfiguration): boolean {
     const { name, bootEpoch } = present(memberIn(change, this.number), "a required member");
     const signer = this.signers.get(name);
     if (signer !== undefined && bootEpochOf(signer) !== bootEpoch) return false;

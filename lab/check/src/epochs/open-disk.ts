@@ -1,7 +1,7 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
+import type { MemoryOrigin } from "@destiny/core/replica/base/rollback-detection";
 import { holdsState } from "@destiny/core/replica/machine/learner";
 import type { DiskPorts } from "@destiny/core/replica/machine/machine-ports";
 import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/machine/memory-origin";

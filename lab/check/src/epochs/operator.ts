@@ -1,6 +1,9 @@
 import type { Micros } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { type ApprovedChange, encodeChange } from "@destiny/core/wire/members/change";
+import {
+  type ApprovedReconfiguration,
+  encodeReconfiguration,
+} from "@destiny/core/wire/members/reconfiguration";
 import type { SessionClient } from "../harness/session-client.ts";
 import type { ChangeDecision } from "../plan/epoch-decisions.ts";
 import { encodeKeyed } from "../plan/operations.ts";
@@ -93,7 +96,7 @@ export class Operator {
     if (prelude === null) return;
     this.#cluster.tally.fault(`proposal: ${prelude}`);
     const serial = model.accepted.length + 1;
-    const propose = (wanted: Description): ApprovedChange =>
+    const propose = (wanted: Description): ApprovedReconfiguration =>
       drafts.approve(drafts.change(wanted, serial, false));
     const other = (): Description =>
       drafts.describe({ type: "replace", position: position + 1, traitor: null });
@@ -118,8 +121,8 @@ export class Operator {
     }
   }
 
-  *#submit(...changes: readonly ApprovedChange[]): Work {
-    for (const approved of changes) this.#client.submit([encodeChange(approved)]);
+  *#submit(...changes: readonly ApprovedReconfiguration[]): Work {
+    for (const approved of changes) this.#client.submit([encodeReconfiguration(approved)]);
     yield () => this.#client.outstanding === 0;
   }
 

@@ -2,9 +2,9 @@ import type { Digest, InstanceId, Micros, ReplicaId } from "@destiny/core/kernel
 import { present } from "@destiny/core/kernel/invariant";
 import { Random } from "@destiny/core/kernel/random";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { digestOfChange } from "@destiny/core/wire/members/change";
 import { type Handover, HandoverShare, handoverClaim } from "@destiny/core/wire/members/handover";
 import { readyOf } from "@destiny/core/wire/members/ready";
+import { digestOfReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { Anchor } from "@destiny/core/wire/peers/anchor";
 import { encodeBatch, requestsOf } from "@destiny/core/wire/peers/batch";
 import { Forward } from "@destiny/core/wire/peers/forward";
@@ -148,7 +148,7 @@ function ownDescription(keepsApprovals: boolean): Forgery {
   return (cluster, ended, real) => {
     const description = { ...descriptionOf(real.approved.change), administrators: ["forger"], threshold: 1 };
     const change = { ...real.approved.change, description: encodeDescription(description) };
-    const digest = digestOfChange(change, digestOf);
+    const digest = digestOfReconfiguration(change, digestOf);
     const drafts = new Drafts(cluster, ended);
     const approvals = real.approved.approvals.map((_, index) =>
       drafts.approval(cluster.keyOf(`forger ${index}`), digest),

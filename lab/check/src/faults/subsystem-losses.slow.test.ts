@@ -55,7 +55,7 @@ test("a Byzantine host that goes on with the former subsystem too harms nobody",
   expect(kept).toBe(SEEDS.length);
 });
 
-test("L10: a replica whose requests for admission are all lost is reported", () => {
+test("L10: a replica whose requests for readmission are all lost is reported", () => {
   const [outcome] = play("single-linear-hybster", 3, [lost(2, 500_000)], (harness) => {
     harness.interferences.push((_host, effect) =>
       effect.type === "broadcast" && effect.message instanceof Forward ? [] : null,

@@ -125,7 +125,7 @@ export class Harness extends ReplicaCluster<Service> {
     this.faulty = faulty;
     this.majorities = majorities(this.faults.kind, n, this.parameters.slowReplicas);
     this.nextClient = this.world.trust.preamble.configuration * CLIENTS_PER_EPOCH;
-    for (const { disk } of this.world.hosts) disk.historySlotsMax = plan.historySlots;
+    for (const { disk } of this.world.hosts) disk.retainedSlotsMax = plan.historySlots;
     this.clients = clients ?? this.#createClients();
   }
 
@@ -211,7 +211,7 @@ export class Harness extends ReplicaCluster<Service> {
     return this.#lost.get(self) ?? 0;
   }
 
-  /** By replica: the key that signs its requests for admission; empty without trusted subsystems. */
+  /** By replica: the key that signs its requests for readmission; empty without trusted subsystems. */
   get hostKeys(): readonly Digest[] {
     return this.#readmits ? this.allHostKeys : [];
   }
@@ -284,7 +284,7 @@ export class Harness extends ReplicaCluster<Service> {
     const low = this.status(self).instances.find((each) => each.instance === instance)?.low ?? 0;
     if (seq <= low) return null;
     const digests: Digest[] = [];
-    for (const { message } of this.world.host(self).disk.history(instance, seq, seq)) {
+    for (const { message } of this.world.host(self).disk.retained(instance, seq, seq)) {
       if (!(message instanceof Proposal)) continue;
       if (message.view > view) return null;
       digests.push(message.digest);
@@ -296,7 +296,7 @@ export class Harness extends ReplicaCluster<Service> {
   protected epochOptions(self: ReplicaId, _service: Service): Partial<ReplicaOptions> {
     const { administrators } = this.world.trust;
     if (administrators === undefined) return {};
-    // An intruder's replica demands no approvals, so that it proposes admissions that correct replicas must refuse.
+    // An intruder's replica demands no approvals, so that it proposes readmissions that correct replicas must refuse.
     const threshold = intrudersIn(this.plan.decisions).has(self) ? 0 : administrators.threshold;
     return { epoch: { number: 0, slotsBefore: 0, administrators: { keys: administrators.keys, threshold } } };
   }

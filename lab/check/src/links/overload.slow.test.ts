@@ -28,7 +28,7 @@ test("70 connections with one put of 100 kB each keep the links in use, and none
   expect(ofLimit).toBeGreaterThan(0.7);
 });
 
-test("80 connections whose puts need no permit leave a full coordinator for different ones, and none times out", async () => {
+test("80 connections whose puts need no credit leave a full coordinator for different ones, and none times out", async () => {
   const { ofLimit, errors } = await simulateLinks({
     protocol,
     replicas: 7,

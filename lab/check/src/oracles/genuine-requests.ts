@@ -13,7 +13,7 @@ export interface GenuineRequestsOptions {
   readonly clientAt: (address: number) => Digest | undefined;
   /** Whether the client's own key has signed it. */
   readonly isSigned: (message: Request | AssignRequest) => boolean;
-  /** By replica: the key that signs its requests for admission and the readings of its clock. */
+  /** By replica: the key that signs its requests for readmission and the readings of its clock. */
   readonly hostKeys: readonly Digest[];
   /** The same oracle of the previous epoch, whose requests stay valid. */
   readonly previous?: GenuineRequests | undefined;

@@ -1,6 +1,6 @@
 import { digest, signed, slot, trippedBy } from "@destiny/testkit/oracles/test-bed";
 import { expect, test } from "vitest";
-import { type AdmissionRequest, Memberships } from "./memberships.ts";
+import { Memberships, type ReadmissionRequest } from "./memberships.ts";
 import { VoteLedger } from "./vote-ledger.ts";
 
 const N = 3;
@@ -8,7 +8,7 @@ const HOST = 2;
 /** First view of configuration 1: views of each are a multiple of n. */
 const NEXT = 2 ** 32 - 1;
 const A = digest("a");
-const REQUEST: AdmissionRequest = { replica: HOST, predecessor: 1, epoch: 2, valid: true };
+const REQUEST: ReadmissionRequest = { replica: HOST, predecessor: 1, epoch: 2, valid: true };
 
 function open(newest = 9): Memberships {
   const hostKeys = [0, 1, HOST].map((replica) => digest(`host ${replica}`));

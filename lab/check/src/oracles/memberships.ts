@@ -4,7 +4,7 @@ import { demand } from "./violation.ts";
 
 /** Boot epoch of every trusted subsystem at first. */
 const FIRST_EPOCH = 1;
-/** Slots between two admissions of one replica, at first; doubles with each (hybster.md 10.1). */
+/** Slots between two readmissions of one replica, at first; doubles with each (hybster.md 10.1). */
 const BACK_OFF = 8;
 
 /** A trusted subsystem of a replica, and since when it speaks for it. */
@@ -16,7 +16,7 @@ interface Identity {
 }
 
 /** A request that a new subsystem replace the one with a given boot epoch. */
-export interface AdmissionRequest {
+export interface ReadmissionRequest {
   readonly replica: ReplicaId;
   readonly predecessor: number;
   readonly epoch: number;
@@ -28,7 +28,7 @@ export interface AdmissionRequest {
 
 export interface MembershipsOptions {
   readonly n: number;
-  /** By replica: the key that may request the admission of its subsystem. */
+  /** By replica: the key that may request the readmission of its subsystem. */
   readonly hostKeys: readonly Digest[];
   /** Boot epoch of the newest subsystem that the replica has really had. */
   readonly newest: (replica: ReplicaId) => number;
@@ -43,9 +43,9 @@ export interface MembershipsOptions {
  * hybster.md 10.1.
  */
 export class Memberships {
-  /** Admissions executed. */
+  /** Readmissions executed. */
   configuration = 0;
-  /** Admissions in the log that lacked nothing but approvals. */
+  /** Readmissions in the log that lacked nothing but approvals. */
   unapproved = 0;
   readonly #options: MembershipsOptions;
   readonly #identities: Identity[][];
@@ -63,7 +63,7 @@ export class Memberships {
     return new Memberships({ n, hostKeys: [], newest: () => FIRST_EPOCH });
   }
 
-  /** Calls after each admission. */
+  /** Calls after each readmission. */
   onChange(call: () => void): void {
     this.#changed.push(call);
   }
@@ -80,10 +80,10 @@ export class Memberships {
   }
 
   /**
-   * Whether the request is an admission. Without external signers, a request with approvals is an ordinary
+   * Whether the request is a readmission. Without external signers, a request with approvals is an ordinary
    * command.
    */
-  recognizes({ approvers }: AdmissionRequest): boolean {
+  recognizes({ approvers }: ReadmissionRequest): boolean {
     return approvers === undefined || this.#options.administrators !== undefined;
   }
 
@@ -108,7 +108,7 @@ export class Memberships {
   }
 
   /** The log admits a subsystem, if everything is in order. Whether it did. `host` has signed the request. */
-  execute(host: ReplicaId, request: AdmissionRequest, seq: SequenceNumber): boolean {
+  execute(host: ReplicaId, request: ReadmissionRequest, seq: SequenceNumber): boolean {
     const identities = this.#identities[host];
     const present = identities?.at(-1);
     if (identities === undefined || present === undefined || !isInOrder(host, request, identities))
@@ -130,13 +130,13 @@ export class Memberships {
     return true;
   }
 
-  #isApproved({ approvers = [] }: AdmissionRequest): boolean {
+  #isApproved({ approvers = [] }: ReadmissionRequest): boolean {
     const { keys = [], threshold = 0 } = this.#options.administrators ?? {};
     return keys.filter((key) => approvers.includes(key)).length >= threshold;
   }
 }
 
-function isInOrder(host: ReplicaId, request: AdmissionRequest, identities: readonly Identity[]): boolean {
+function isInOrder(host: ReplicaId, request: ReadmissionRequest, identities: readonly Identity[]): boolean {
   const isNew = identities.every(({ epoch }) => epoch !== request.epoch);
   return (
     request.valid && request.replica === host && request.predecessor === identities.at(-1)?.epoch && isNew

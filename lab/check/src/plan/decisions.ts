@@ -226,7 +226,7 @@ export interface LossDecision extends Mishap<"subsystem-lost"> {
 export const SPLIT_MICROS: Micros = 4_000_000;
 
 /**
- * An intruder takes over a host, asks for the admission of a signer whose keys it knows, and then runs the
+ * An intruder takes over a host, asks for the readmission of a signer whose keys it knows, and then runs the
  * replica twice.
  */
 export interface IntruderDecision extends Mishap<"intruder"> {

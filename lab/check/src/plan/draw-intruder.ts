@@ -5,7 +5,7 @@ import type { Plan } from "./plan.ts";
 
 /** The number of the stream of randomness, which no other part of a plan uses. */
 const STREAM = 60;
-/** How long an intruder goes on asking for an admission after the other faults have ended. */
+/** How long an intruder goes on asking for a readmission after the other faults have ended. */
 const PATIENCE_MICROS: Micros = 2_000_000;
 const COMMAND_PERIOD: Micros = 500_000;
 

@@ -32,15 +32,15 @@ interface Conduct {
   readonly keys: number;
   readonly sessionsEach: number;
   readonly statedBytes: number;
-  /** The time from a permit to its request. */
+  /** The time from a credit to its request. */
   readonly delayMillis: number;
-  /** The size of the value. Without one, the session returns its permit. */
+  /** The size of the value. Without one, the session returns its credit. */
   readonly bytes?: number;
   /** The time after which the other client's calls are judged. */
   readonly settleSeconds?: number;
   readonly parameters?: Partial<Parameters>;
   readonly protocol?: string;
-  /** Whether it signs without a permit and sends to all replicas. */
+  /** Whether it signs without a credit and sends to all replicas. */
   readonly sendsToAll?: boolean;
 }
 
@@ -58,7 +58,7 @@ function costlyStore(): KeyValue {
   return store;
 }
 
-/** Runs the sessions of one key at replica 0. They ask again when the reply has come, or the permit is returned. */
+/** Runs the sessions of one key at replica 0. They ask again when the reply has come, or the credit is returned. */
 function runKey(cluster: SlowCluster, key: Digest, conduct: Conduct, onAnswered: () => void): void {
   const { world, timing } = cluster;
   const signer = { publicKey: fromDigest(key), sign: world.trust.clientSigner(key) };
@@ -138,7 +138,7 @@ async function run(conduct?: Conduct) {
     found[kind] = Math.max(found[kind], timing.runningMillis() - began);
   };
   for (let round = 0; round < SECONDS * CALLS_PER_SECOND; round += 1) {
-    // A new connection asks for a permit before a long call.
+    // A new connection asks for a credit before a long call.
     void (round % 2 === 0 ? call("long", cluster.connect(RTT_MICROS, 0)) : call("short", steady));
     await timing.run(1e6 / CALLS_PER_SECOND);
   }
@@ -146,7 +146,7 @@ async function run(conduct?: Conduct) {
     .replica(1)
     .status()
     .instances.map(({ view }) => view);
-  return { ...found, open, views, isContended: cluster.replica(0).gate.isContended };
+  return { ...found, open, views, isContended: cluster.replica(0).admissionControl.isContended };
 }
 
 let alone: Awaited<ReturnType<typeof run>>;
@@ -160,13 +160,13 @@ const MANY_KEYS = { keys: 48, sessionsEach: 1, statedBytes: 40_000, settleSecond
 const SMALL_SHARES = { shareBytes: 500_000, retention: { log: 60_000_000 } };
 
 test.each<[string, Conduct]>([
-  ["uses its permits late", { ...ONE_KEY, delayMillis: 3_500, bytes: 40_000 }],
-  ["uses its permits a little late", { ...ONE_KEY, delayMillis: 700, bytes: 40_000 }],
+  ["uses its credits late", { ...ONE_KEY, delayMillis: 3_500, bytes: 40_000 }],
+  ["uses its credits a little late", { ...ONE_KEY, delayMillis: 700, bytes: 40_000 }],
   [
-    "uses its permits for short requests late",
+    "uses its credits for short requests late",
     { ...ONE_KEY, statedBytes: 100, delayMillis: 3_500, bytes: 1 },
   ],
-  ["never uses its permits", { ...ONE_KEY, delayMillis: 3_500 }],
+  ["never uses its credits", { ...ONE_KEY, delayMillis: 3_500 }],
   ["states far more than it sends", { ...ONE_KEY, statedBytes: 4e9, delayMillis: 3_500, bytes: 1 }],
   ["states far less than it sends", { ...ONE_KEY, statedBytes: 1, delayMillis: 3_500, bytes: 100_000 }],
   ["waits for its own debt", { ...ONE_KEY, statedBytes: 200, delayMillis: 0, bytes: COSTLY.bytes }],

@@ -68,7 +68,7 @@ const STRATEGIES: Record<StrategyName, (scene: Scene) => Strategy> = {
       from === plan.faulty && typeOf(content) !== "notice" && isTurnOf(to) ? delay : 0,
   }),
   /**
-   * Reports full links and long queues to peers and clients, gives no permit, and is as slow as those queues
+   * Reports full links and long queues to peers and clients, gives no credit, and is as slow as those queues
    * would make it.
    */
   "false-rates": ({ plan, delay, isForVictim, isSlowedClient }) => ({

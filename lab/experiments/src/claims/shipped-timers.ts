@@ -5,7 +5,7 @@ import { loadPointOf } from "../experiments/scenarios.ts";
 import { shippedTimers } from "../run/evaluation-parameters.ts";
 import type { RunResult } from "../run/run-result.ts";
 import type { Scenario } from "../run/scenario.ts";
-import { COMPARED_SHARE } from "../statistics/equal-throughput.ts";
+import { COMPARED_FRACTION } from "../statistics/equal-throughput.ts";
 import { type HeadlineRuns, headlineRunsOf } from "../statistics/headlines.ts";
 import type { LoadPoint } from "../statistics/knee.ts";
 import type { Line, Point } from "../statistics/line.ts";
@@ -18,7 +18,7 @@ export const SHIPPED_TIMERS = "shipped-timers";
 /**
  * A load is not repeated if another repeated load has already given this share of its recorded throughput.
  */
-const ENOUGH_SHARE = 0.95;
+const ENOUGH_FRACTION = 0.95;
 
 /** The largest cluster of DQSBFT that is also repeated under overload. */
 const OVERLOADED_REPLICAS_MAX = 100;
@@ -51,7 +51,7 @@ function* repeatReading({ lines, runs = [], comparesLatency }: Reading): Plan {
   const peaks: number[] = [];
   for (const line of lines) peaks.push(yield* repeatPeak(line));
   if (!comparesLatency) return;
-  for (const line of lines) yield* repeatAround(line, COMPARED_SHARE * Math.min(...peaks));
+  for (const line of lines) yield* repeatAround(line, COMPARED_FRACTION * Math.min(...peaks));
 }
 
 /**
@@ -61,7 +61,7 @@ function* repeatReading({ lines, runs = [], comparesLatency }: Reading): Plan {
 function* repeatPeak(line: Line): Plan<number> {
   let peak = 0;
   for (const point of peakCandidates(line).sort((a, b) => b.throughput - a.throughput)) {
-    if (peak >= ENOUGH_SHARE * point.throughput) break;
+    if (peak >= ENOUGH_FRACTION * point.throughput) break;
     const { settled, throughput } = yield* repeat(point);
     if (settled) peak = Math.max(peak, throughput);
   }

@@ -75,7 +75,7 @@ export function crashedReplicas(protocol: string, replicas: number): number[] {
 }
 
 /** How far a second may be from the mean before answers are said to come in waves, as a share. */
-const WAVE_SHARE = 0.5;
+const WAVE_FRACTION = 0.5;
 
 /** What a run showed of its load. */
 export function loadPointOf(outcome: RunResult): LoadPoint {
@@ -120,7 +120,7 @@ function inWaves({ scenario, throughput, timeline, latencyMs }: RunResult): bool
   const latency = latencyMs.mean * MICROS_PER_MILLI;
   if (latency > SECOND && scenario.duration - scenario.warmUp >= latency) return false;
   const seconds = timeline.slice(Math.ceil(scenario.warmUp / SECOND), Math.floor(scenario.duration / SECOND));
-  return seconds.some((second) => Math.abs(second - throughput) > WAVE_SHARE * throughput);
+  return seconds.some((second) => Math.abs(second - throughput) > WAVE_FRACTION * throughput);
 }
 
 /** Requests under way per region; those of an open loop have no such number. */

@@ -1,6 +1,6 @@
 import { shownAs } from "../experiments/protocols.ts";
 import type { RoleUse, RunResult } from "../run/run-result.ts";
-import { COMPARED_SHARE, latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
+import { COMPARED_FRACTION, latencyOf, latencyRatio } from "../statistics/equal-throughput.ts";
 import type { Line } from "../statistics/line.ts";
 import type { Spread } from "../statistics/numbers.ts";
 import { drawing, lineMarks, type Panel } from "./canvas.ts";
@@ -110,7 +110,7 @@ function atEqualThroughput(lines: readonly Line[]): Table {
     title: "Latency at equal throughput",
     note:
       "Mean latency in ms, between the two nearest loads. A dash: the protocol does not reach the throughput, or no load was low enough. " +
-      `The last column compares at ${percent(COMPARED_SHARE)} % of the lower of the two peaks, as the claims do.`,
+      `The last column compares at ${percent(COMPARED_FRACTION)} % of the lower of the two peaks, as the claims do.`,
     headings: [...SETTING_HEADINGS, ...LEVELS.map((level) => `at ${level / KILO} ktx/s`), "Destiny's / this"],
     rows: lines.map((line) => {
       const destiny = destinyFor(line);

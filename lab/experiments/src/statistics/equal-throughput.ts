@@ -5,10 +5,10 @@ import type { Line } from "./line.ts";
  * Two systems are compared at this share of the lower of their peaks: under load, and before queues decide
  * the latency.
  */
-export const COMPARED_SHARE = 0.8;
+export const COMPARED_FRACTION = 0.8;
 
 /** Up to this share of the peak, queues add little to the latency. */
-const LIGHT_SHARE = 0.6;
+const LIGHT_FRACTION = 0.6;
 
 /**
  * Mean latency in milliseconds at so many commands per second; undefined if the sweep does not show it. Below
@@ -17,7 +17,7 @@ const LIGHT_SHARE = 0.6;
 export function latencyOf({ points, peak }: Line, throughput: number): number | undefined {
   const lowest = points.find(({ settled }) => settled);
   if (lowest === undefined || throughput >= lowest.throughput) return latencyAt(points, throughput);
-  return lowest.throughput <= LIGHT_SHARE * peak.throughput ? lowest.latencyMs : undefined;
+  return lowest.throughput <= LIGHT_FRACTION * peak.throughput ? lowest.latencyMs : undefined;
 }
 
 /**
@@ -25,7 +25,7 @@ export function latencyOf({ points, peak }: Line, throughput: number): number | 
  * it.
  */
 export function latencyRatio(one: Line, other: Line): number | undefined {
-  const throughput = COMPARED_SHARE * Math.min(one.peak.throughput, other.peak.throughput);
+  const throughput = COMPARED_FRACTION * Math.min(one.peak.throughput, other.peak.throughput);
   const above = latencyOf(one, throughput);
   const below = latencyOf(other, throughput);
   return above === undefined || below === undefined ? undefined : above / below;

@@ -19,7 +19,7 @@ export interface LoadPoint {
 }
 
 /** The knee is where so much of the highest throughput is reached: beyond it only latency rises. */
-const KNEE_SHARE = 0.97;
+const KNEE_FRACTION = 0.97;
 
 /**
  * The settled point with the highest throughput: the lowest load if several are equal. Any point if none is
@@ -36,7 +36,7 @@ export function peakOf<P extends LoadPoint>(points: readonly P[]): P {
 
 /** The lowest load with 97 % of the highest throughput. */
 export function kneeOf<P extends LoadPoint>(points: readonly P[]): P {
-  const enough = peakOf(points).throughput * KNEE_SHARE;
+  const enough = peakOf(points).throughput * KNEE_FRACTION;
   return present(
     candidates(points).find(({ throughput }) => throughput >= enough),
     "the peak itself",

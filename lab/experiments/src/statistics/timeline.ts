@@ -33,10 +33,10 @@ export interface Reaction {
 }
 
 /** Shares of the time between two events: what comes at first, what has settled, what counts as soon. */
-const START_SHARE = 0.2;
-const SETTLED_SHARE = 0.4;
-const SOON_SHARE = 0.28;
-const END_SHARE = 0.25;
+const START_FRACTION = 0.2;
+const SETTLED_FRACTION = 0.4;
+const SOON_FRACTION = 0.28;
+const END_FRACTION = 0.25;
 
 /** The runs in which the load is raised, as timelines. */
 export function timelinesOf(outcomes: readonly RunResult[]): Timeline[] {
@@ -71,12 +71,12 @@ export function reactionOf({ throughput, raisedAt, killedAt }: Omit<Timeline, "o
     throughput.slice(Math.ceil(from), Math.max(Math.ceil(from) + 1, Math.floor(to)));
   // The second in which an event falls may be the only one that shows its effect.
   const lowestAfter = (at: number): number =>
-    Math.min(...seconds(Math.floor(at), at), ...seconds(at, at + between * SOON_SHARE));
+    Math.min(...seconds(Math.floor(at), at), ...seconds(at, at + between * SOON_FRACTION));
   return {
-    before: meanOf(seconds(raisedAt * START_SHARE, raisedAt)),
+    before: meanOf(seconds(raisedAt * START_FRACTION, raisedAt)),
     dip: lowestAfter(raisedAt),
-    after: meanOf(seconds(raisedAt + between * SETTLED_SHARE, killedAt)),
+    after: meanOf(seconds(raisedAt + between * SETTLED_FRACTION, killedAt)),
     stopped: lowestAfter(killedAt),
-    atEnd: meanOf(seconds(end - Math.max(1, (end - killedAt) * END_SHARE), end)),
+    atEnd: meanOf(seconds(end - Math.max(1, (end - killedAt) * END_FRACTION), end)),
   };
 }

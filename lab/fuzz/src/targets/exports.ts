@@ -21,8 +21,10 @@ const LENGTH_BYTES = 4;
 const withDigest = (body: Uint8Array): Uint8Array => Buffer.concat([body, sha256(body)]);
 
 function readVersions(body: Uint8Array): unknown {
-  const sealed = withDigest(body);
-  return decodeVersions(new Writer(sealed.length + LENGTH_BYTES).raw(sealed).u32(sealed.length).finish());
+  const digested = withDigest(body);
+  return decodeVersions(
+    new Writer(digested.length + LENGTH_BYTES).raw(digested).u32(digested.length).finish(),
+  );
 }
 
 const span = { from: questions.FIRST_SLOT, to: { slot: 3, offset: 9 } };

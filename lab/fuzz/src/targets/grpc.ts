@@ -3,7 +3,7 @@ import { GrpcError } from "@destiny/gateway/etcd/errors";
 import { GrpcCall } from "@destiny/gateway/etcd/grpc/grpc-call";
 import type { Http2Stream } from "@destiny/gateway/etcd/http2/http2-stream";
 import { messageType } from "@destiny/gateway/etcd/schema";
-import { AddressShares } from "@destiny/gateway/http/address-shares";
+import { AddressQuotas } from "@destiny/gateway/http/address-quotas";
 import { chunksOf, streamsOf } from "../codecs.ts";
 import type { Parsers } from "../parser.ts";
 import { bytes } from "../samples.ts";
@@ -21,7 +21,7 @@ async function receive(input: Uint8Array): Promise<unknown> {
       for (const chunk of chunksOf(input)) yield Buffer.from(chunk);
     },
   };
-  const call = new GrpcCall(stream as Http2Stream, "client", new AddressShares(HELD_BYTES_MAX));
+  const call = new GrpcCall(stream as Http2Stream, "client", new AddressQuotas(HELD_BYTES_MAX));
   const requests: unknown[] = [];
   for await (const request of call.receiveAll(PUT)) requests.push(request);
   return requests;

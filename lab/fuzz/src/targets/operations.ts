@@ -13,9 +13,9 @@ import * as attachments from "@destiny/core/wire/attachments";
 import * as messages from "@destiny/core/wire/clients/outgoing-messages";
 import { Request } from "@destiny/core/wire/clients/request";
 import * as users from "@destiny/core/wire/clients/user-operations";
-import { Admission, admissionOf, encodeAdmission } from "@destiny/core/wire/members/admission";
-import { changeOf, encodeChange } from "@destiny/core/wire/members/change";
+import { encodeReadmission, Readmission, readmissionOf } from "@destiny/core/wire/members/readmission";
 import { readyFields, readyOf } from "@destiny/core/wire/members/ready";
+import { encodeReconfiguration, reconfigurationOf } from "@destiny/core/wire/members/reconfiguration";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { canonical, decoder, lenient } from "../codecs.ts";
 import type { Parsers } from "../parser.ts";
@@ -83,8 +83,8 @@ export const PARSERS: Parsers = {
   "upload's status": canonical(attachments.decodeUploadStatus, attachments.encodeUploadStatus, [
     { state: "taken", holders: [0, 2] },
   ]),
-  admission: canonical(inRequest(admissionOf), encodeAdmission, [new Admission(1, 1, subsystem)]),
-  "change of members": canonical(inRequest(changeOf), encodeChange, [
+  readmission: canonical(inRequest(readmissionOf), encodeReadmission, [new Readmission(1, 1, subsystem)]),
+  "change of members": canonical(inRequest(reconfigurationOf), encodeReconfiguration, [
     { change, digest: DIGEST, approvals: [] },
   ]),
   ready: decoder(inRequest(readyOf), ready.operations),

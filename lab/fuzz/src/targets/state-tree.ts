@@ -13,8 +13,8 @@ import {
 } from "@destiny/core/state-tree/node-formats";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { prove, verifyProof } from "@destiny/core/state-tree/proof";
-import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { TreeHashing } from "@destiny/core/state-tree/tree-hashing";
 import { CheckpointProof } from "@destiny/core/wire/peers/progress";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -33,7 +33,7 @@ function sampleAt(featureLevel: number): { nodes: readonly Uint8Array[]; record:
   for (let index = 0; index < 5; index += 1) tree.put(Uint8Array.of(1, index), bytes(index));
   tree.ordered.put(Uint8Array.of(2), encodeUtf8("=1.5;"));
   const { root } = tree.capture();
-  new Sealing(root, hot).advance(Number.POSITIVE_INFINITY);
+  new TreeHashing(root, hot).advance(Number.POSITIVE_INFINITY);
   return { nodes: prove(hot, root, KEYS).proof, record: store.read(root.id) as Uint8Array };
 }
 

@@ -28,7 +28,7 @@ export const SAMPLE_REPLICAS = 16;
 
 const AGREEMENT_METHODS: readonly (keyof Agreement)[] = [
   ...(["hasDecided", "propose", "receive", "expire", "complete", "reconsider", "pursue", "show"] as const),
-  ...(["suspect", "reconfigure", "advance", "certificate", "startFrom", "recover", "resume"] as const),
+  ...(["suspect", "onReadmission", "advance", "certificate", "startFrom", "recover", "resume"] as const),
 ];
 const AGREEMENT_PROPERTIES: readonly (keyof Agreement)[] = [
   ...([

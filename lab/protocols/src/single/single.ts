@@ -77,7 +77,7 @@ class Single implements Orderer {
   readonly #awaited: AwaitedRequests;
   readonly #notices: Notice[] = [];
   readonly #execution: LogExecution;
-  /** The newest configuration of trusted identities for which `reconfigure` was called on the instance. */
+  /** The newest configuration of trusted identities for which `onReadmission` was called on the instance. */
   #configuration: Configuration = 0;
 
   constructor(protocol: AgreementProtocol, context: OrdererContext) {
@@ -244,7 +244,7 @@ class Single implements Orderer {
   #settle(): void {
     for (const notice of this.#notices.splice(0)) this.#onNotice(notice);
     this.#execution.proceed();
-    this.#reconfigure();
+    this.#applyReadmissions();
     this.#watch.follow();
     const { known, low } = this.#agreement;
     if (known >= low + proposalWindowOf(this.#context.parameters.orderWindow))
@@ -252,11 +252,11 @@ class Single implements Orderer {
     else this.#watch.resume(Duty.Proposal);
   }
 
-  #reconfigure(): void {
+  #applyReadmissions(): void {
     const { executed } = this.#context.members;
     if (executed <= this.#configuration) return;
     this.#configuration = executed;
-    this.#agreement.reconfigure();
+    this.#agreement.onReadmission();
   }
 
   #onNotice(notice: Notice): void {

@@ -1,4 +1,4 @@
-import type { Effect, HistoryRequest, JobResult } from "@destiny/core/effects/effects";
+import type { Effect, JobResult, LogRequest } from "@destiny/core/effects/effects";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { HeldEffects } from "@destiny/core/log/held-effects";
@@ -109,8 +109,8 @@ export class Performer {
         return this.#options.reply(this.#options.self, effect.reply, this.#at);
       case "answer":
         return effect.deliver();
-      case "serve-history":
-        return this.#serveHistory(effect.request);
+      case "serve-log":
+        return this.#serveLog(effect.request);
       case "notice":
         return this.#options.reply(this.#options.self, effect, this.#at);
       case "epoch":
@@ -165,8 +165,8 @@ export class Performer {
     errands.done(end, effect.job, result);
   }
 
-  #serveHistory({ instance, to, first, last, values = true }: HistoryRequest): void {
-    for (const { message } of this.#options.disk.history(instance, first, last)) {
+  #serveLog({ instance, to, first, last, values = true }: LogRequest): void {
+    for (const { message } of this.#options.disk.retained(instance, first, last)) {
       if (!(values ? SERVED_KINDS : SERVED_PROOF_KINDS).includes(message.kind)) continue;
       if (!(message instanceof Proposal) || message.certificate.length > 0)
         this.#send(to, instance, message, "history");

@@ -22,7 +22,7 @@ export interface DiskImage<Log = unknown> {
  */
 export abstract class SimulatedDisk<Log = unknown> implements Durability {
   /** How many retired slots of each instance are kept for lagging peers. Older slots are deleted. */
-  historySlotsMax: number = Number.POSITIVE_INFINITY;
+  retainedSlotsMax: number = Number.POSITIVE_INFINITY;
   #epoch = 0;
   #run = 0;
   #lastSigner: number | null = null;
@@ -51,7 +51,7 @@ export abstract class SimulatedDisk<Log = unknown> implements Durability {
   /** Durable records above the watermarks. */
   abstract records(): Iterable<LogRecord>;
   /** Durable records of a range of slots, with at least those that peers may ask for. */
-  abstract history(instance: InstanceId, first: SequenceNumber, last: SequenceNumber): Iterable<LogRecord>;
+  abstract retained(instance: InstanceId, first: SequenceNumber, last: SequenceNumber): Iterable<LogRecord>;
 
   /** Writes watermarks behind the earlier writes. */
   protected abstract writeWatermarks(watermarks: readonly Watermark[]): void;

@@ -116,13 +116,13 @@ test("earlier checkpoints can be read beside the newest as long as they are kept
   expect(older()).toEqual([[8, [1, 9]]]);
 });
 
-test("history may be limited", () => {
+test("the retained log may be limited", () => {
   const { engine, disk } = open();
-  disk.historySlotsMax = 2;
+  disk.retainedSlotsMax = 2;
   for (let seq = 1; seq <= 5; seq += 1) disk.append(record(seq));
   disk.retire([{ instance: 0, seq: 4 }]);
   engine.run(1_000);
-  expect(seqs(disk.history(0, 1, 5))).toEqual([3, 4, 5]);
+  expect(seqs(disk.retained(0, 1, 5))).toEqual([3, 4, 5]);
 });
 
 test("retired records are not recovered, but are served to lagging peers", () => {
@@ -131,8 +131,8 @@ test("retired records are not recovered, but are served to lagging peers", () =>
   disk.retire([{ instance: 0, seq: 3 }]);
   engine.run(1_000);
   expect(seqs(disk.records())).toEqual([4, 5, 1, 2, 3, 4, 5]);
-  expect(seqs(disk.history(0, 2, 4))).toEqual([2, 3, 4]);
-  expect(seqs(disk.history(7, 1, 9))).toEqual([]);
+  expect(seqs(disk.retained(0, 2, 4))).toEqual([2, 3, 4]);
+  expect(seqs(disk.retained(7, 1, 9))).toEqual([]);
 });
 
 test("an image that is put back is all that there is, and later writes leave it as it was", () => {
@@ -177,6 +177,6 @@ test("a corrupted record has changed content in every kind of read", () => {
     page: () => Uint8Array.of(8),
   });
   expect([...disk.records()].map(({ message }) => message)).toEqual([record(1).message, other]);
-  expect([...disk.history(0, 2, 2)].map(({ message }) => message)).toEqual([other]);
+  expect([...disk.retained(0, 2, 2)].map(({ message }) => message)).toEqual([other]);
   expect(disk.loadCheckpoint()?.pages).toEqual([Uint8Array.of(8)]);
 });

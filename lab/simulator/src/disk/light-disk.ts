@@ -111,7 +111,7 @@ export class LightDisk extends SimulatedDisk<Log> {
     }
   }
 
-  *history(instance: InstanceId, first: SequenceNumber, last: SequenceNumber): Iterable<LogRecord> {
+  *retained(instance: InstanceId, first: SequenceNumber, last: SequenceNumber): Iterable<LogRecord> {
     const slots = this.#records.get(instance);
     if (slots === undefined) return;
     for (let seq = first; seq <= last; seq += 1) yield* slots.get(seq)?.values() ?? [];
@@ -209,7 +209,7 @@ export class LightDisk extends SimulatedDisk<Log> {
     this.#watermarks.set(instance, Math.max(seq, this.#watermarks.get(instance) ?? 0));
     const slots = this.#records.get(instance);
     for (const [old, kinds] of slots ?? []) {
-      if (old > seq - this.historySlotsMax) continue;
+      if (old > seq - this.retainedSlotsMax) continue;
       for (const [kind, record] of kinds) if (!isKept(record)) kinds.delete(kind);
       if (kinds.size === 0) slots?.delete(old);
     }

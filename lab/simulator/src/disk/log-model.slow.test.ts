@@ -24,7 +24,7 @@ function nameOf({ instance, kind, seq }: LogKey): string {
 class Model {
   epoch = 0;
   readonly #watermarks = new Map<number, number>();
-  /** By key: the last record that was not dropped, and the dropped ones after it, which history may have. */
+  /** By key: the last record that was not dropped, and the dropped ones after it, which the retained log may have. */
   readonly versions = new Map<
     string,
     { readonly key: LogKey; readonly texts: string[]; isDropped: boolean }
@@ -203,7 +203,7 @@ function servedBy(log: WriteAheadLog): Map<string, string> {
 }
 
 test.each([0, 1_500, Number.POSITIVE_INFINITY])(
-  "crashes at any write lose no acknowledged record and bring back no replaced one, with %d bytes of history",
+  "crashes at any write lose no acknowledged record and bring back no replaced one, with %d bytes of retained log",
   (historyBytesMax) => {
     for (const seed of seedsFrom(1, 25)) {
       const stage = new Stage(seed, historyBytesMax);
@@ -218,7 +218,7 @@ test.each([0, 1_500, Number.POSITIVE_INFINITY])(
   },
 );
 
-test("a record that stays live does not keep old segments, and history stays near its limit", () => {
+test("a record that stays live does not keep old segments, and the retained log stays near its limit", () => {
   const historyBytesMax = 4_000;
   const stage = new Stage(1, historyBytesMax);
   const key = { instance: 0, kind: KEPT, seq: 7 };

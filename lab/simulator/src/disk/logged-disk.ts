@@ -158,7 +158,7 @@ export class LoggedDisk extends SimulatedDisk<Log> {
     return count;
   }
 
-  *history(instance: InstanceId, first: SequenceNumber, last: SequenceNumber): Iterable<LogRecord> {
+  *retained(instance: InstanceId, first: SequenceNumber, last: SequenceNumber): Iterable<LogRecord> {
     for (const kind of SERVED_KINDS) {
       const found = this.#log.reader.range({ instance, kind }, first, last, Number.POSITIVE_INFINITY);
       for (const { value } of found) yield this.#recordOf(value);
@@ -208,7 +208,7 @@ export class LoggedDisk extends SimulatedDisk<Log> {
       device: this.#stored.device,
       salt: SALT,
       keptKinds: STATE_KINDS,
-      historyBytesMax: this.historySlotsMax * BYTES_PER_SLOT,
+      historyBytesMax: this.retainedSlotsMax * BYTES_PER_SLOT,
       segmentBytes: this.#options.segmentBytes,
       durable: () => this.#onDurable(),
     });

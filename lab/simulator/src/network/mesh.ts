@@ -1,7 +1,7 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type { PeerLinks } from "@destiny/core/kernel/peer-links";
 import { ScheduledLinks } from "@destiny/core/link/scheduled-links";
-import { type Traffic, trafficOf, trafficOfHistory } from "@destiny/core/link/traffic";
+import { type Traffic, trafficOf, trafficOfLog } from "@destiny/core/link/traffic";
 import type { Message } from "@destiny/core/wire/peers/messages";
 import type { Address } from "./latency.ts";
 import { type Delivery, LinkEnd, type LinkFault } from "./link-end.ts";
@@ -136,6 +136,6 @@ export class Mesh {
 
 function classify({ instance, content, bytes }: Sending, occasion: Occasion): Traffic | null {
   const message = content as Message & { readonly seq?: number };
-  if (occasion === "history") return trafficOfHistory(instance, message.kind, message.seq ?? 0);
+  if (occasion === "history") return trafficOfLog(instance, message.kind, message.seq ?? 0);
   return trafficOf(instance, message, bytes, occasion === "broadcast");
 }

@@ -1,10 +1,10 @@
 import type { Digest } from "@destiny/core/kernel/ids";
-import {
-  type AdmissionApprovals,
-  digestOfReplacement,
-  type Replacement,
-} from "@destiny/core/wire/members/admission";
 import type { Administrators } from "@destiny/core/wire/members/approval";
+import {
+  digestOfReplacement,
+  type ReadmissionApprovals,
+  type Replacement,
+} from "@destiny/core/wire/members/readmission";
 import { lastingOf, type Preamble, signerApprovalStatement } from "@destiny/core/wire/statement";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ModelKeys } from "./model-keys.ts";
@@ -32,7 +32,7 @@ export class ModelAdministrators implements Administrators {
   approve(
     replacement: Replacement,
     keys: readonly Digest[] = this.keys.slice(-this.threshold),
-  ): AdmissionApprovals {
+  ): ReadmissionApprovals {
     const digest = digestOfReplacement(replacement, digestOf);
     const statement = signerApprovalStatement(this.#preamble, digest);
     const approvals = keys.map((key) => ({

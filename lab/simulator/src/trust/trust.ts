@@ -4,10 +4,16 @@ import type { FaultModel } from "@destiny/core/kernel/fault-model";
 import type { Digest, InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import { invariant } from "@destiny/core/kernel/invariant";
 import type { Identities } from "@destiny/core/replica/state/members/membership";
-import type { AdmissionCheck, Check, ClientCheck, IdentityCheck, ShareCheck } from "@destiny/core/wire/check";
+import type {
+  Check,
+  ClientCheck,
+  IdentityCheck,
+  ReadmissionCheck,
+  ShareCheck,
+} from "@destiny/core/wire/check";
 import { type Claim, isTrusted, schemeOf, statementOf, viewNamedBy } from "@destiny/core/wire/claim";
 import { clientStatementOf } from "@destiny/core/wire/clients/client-checks";
-import type { AdmissionApprovals } from "@destiny/core/wire/members/admission";
+import type { ReadmissionApprovals } from "@destiny/core/wire/members/readmission";
 import { GENESIS_ROSTER, type Roster } from "@destiny/core/wire/members/roster";
 import type { SubsystemIdentity } from "@destiny/core/wire/members/subsystem-identity";
 import type { Message } from "@destiny/core/wire/peers/messages";
@@ -74,7 +80,7 @@ export class Trust {
   /** The newest roster that any replica knows. */
   #roster: Roster = GENESIS_ROSTER;
   readonly #estranged = new Set<ReplicaId>();
-  readonly #approved = new Map<ThreshSign, AdmissionApprovals>();
+  readonly #approved = new Map<ThreshSign, ReadmissionApprovals>();
 
   constructor(options: TrustOptions) {
     const { faults, seed, epoch } = options;
@@ -296,7 +302,7 @@ export class Trust {
    * Models attestation: an identity is valid if its keys and proofs equal those that this class derives for
    * it.
    */
-  #isAttested({ replica, subsystem }: AdmissionCheck): boolean {
+  #isAttested({ replica, subsystem }: ReadmissionCheck): boolean {
     const { bootEpoch } = subsystem;
     if (replica >= this.#options.faults.n || bootEpoch > this.#signers.newest(replica)) return false;
     const own = this.#selfDescription(replica, bootEpoch);

@@ -6,8 +6,12 @@ import type { AttachmentTable } from "@destiny/core/replica/state/attachments/at
 import { type Announcement, encodeAnnouncement } from "@destiny/core/wire/attachments";
 import { decodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { changeOf, digestOfChange, encodeChange } from "@destiny/core/wire/members/change";
 import { readyFields } from "@destiny/core/wire/members/ready";
+import {
+  digestOfReconfiguration,
+  encodeReconfiguration,
+  reconfigurationOf,
+} from "@destiny/core/wire/members/reconfiguration";
 import { DISK_ROUND } from "@destiny/core/wire/peers/clock-reading";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { keyOf, request, Stage } from "../time/stage.ts";
@@ -98,9 +102,13 @@ export class DecidedLog {
       required: members.map(keyOf),
     };
     const approvals = [{ key: ADMINISTRATOR, signature: new Uint8Array(64), valid: null }];
-    const operation = encodeChange({ change, digest: digestOfChange(change, digestOf), approvals });
+    const operation = encodeReconfiguration({
+      change,
+      digest: digestOfReconfiguration(change, digestOf),
+      approvals,
+    });
     const proposal = request("operator", ++this.#timestamp, [operation]);
-    for (const approval of changeOf(proposal)?.approvals ?? []) approval.valid = true;
+    for (const approval of reconfigurationOf(proposal)?.approvals ?? []) approval.valid = true;
     this.decide(proposal);
   }
 

@@ -11,8 +11,8 @@ import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { statementOf } from "@destiny/core/wire/claim";
 import { type ProvenReply, rootOfReply } from "@destiny/core/wire/clients/reply";
 import { toHex } from "@destiny/core/wire/hex";
-import { digestOfChange } from "@destiny/core/wire/members/change";
 import { encodeHandover, handoverClaim } from "@destiny/core/wire/members/handover";
+import { digestOfReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { toDigest } from "@destiny/core/wire/reader";
 import { approvalStatement, executionStatement, type Preamble } from "@destiny/core/wire/statement";
 import { encodeBitmap } from "@destiny/crypto/certificates/bitmap";
@@ -144,7 +144,7 @@ export function scriptedHandover(script: HandoverScript): Uint8Array {
   } = script;
   const description = encodeJson({ client: clusterDescriptionToJson(next) });
   const change = { epoch, serial: 1, description, required: [] };
-  const digest = digestOfChange(change, digestOf);
+  const digest = digestOfReconfiguration(change, digestOf);
   const statement = approvalStatement(PREAMBLE, digest);
   const approvals = approvers.map((key) => ({
     key: toDigest(key.publicKey),

@@ -32,7 +32,7 @@ test.each(ALL_PROTOCOLS)(
   ({ name }) => {
     const cluster = start(name, 4, { checkpointPeriod: PERIOD });
     const { hosts } = cluster.world;
-    for (const { disk } of hosts) disk.historySlotsMax = 0;
+    for (const { disk } of hosts) disk.retainedSlotsMax = 0;
     const recordsAfter = (commands: number): number[] => {
       for (let i = 0; i < commands; i += 1) {
         cluster.submit(i % 4, `${i}`);

@@ -7,8 +7,8 @@ import type { Service } from "@destiny/core/service/interface/service";
 import { decodeOutcome } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
 import { toHex } from "@destiny/core/wire/hex";
-import { changeOf, encodeChange } from "@destiny/core/wire/members/change";
 import { readyFields } from "@destiny/core/wire/members/ready";
+import { encodeReconfiguration, reconfigurationOf } from "@destiny/core/wire/members/reconfiguration";
 import { encodeUtf8 } from "@destiny/core/wire/utf8";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
 import { applyAccessRules } from "@destiny/node/genesis/access-rules";
@@ -100,8 +100,8 @@ class Cluster {
     const next = draftNext(survey, intent);
     const proposal = { ...propose(survey, next, {}), next: edit(next) };
     const approved = approvedChangeOf(approve(proposal, survey.current, seedsAtHand(survey)));
-    const submitted = this.request(ALICE, [encodeChange(approved)]);
-    for (const approval of changeOf(submitted)?.approvals ?? []) approval.valid = true;
+    const submitted = this.request(ALICE, [encodeReconfiguration(approved)]);
+    for (const approval of reconfigurationOf(submitted)?.approvals ?? []) approval.valid = true;
     this.stage.execute(submitted);
     const ready = (...positions: number[]): (readonly Uint8Array[])[] =>
       positions.flatMap((position) => {

@@ -3,10 +3,10 @@ import { KeyValue } from "@destiny/core/key-value/key-value";
 import { encodePut } from "@destiny/core/key-value/plain-operations";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { Request } from "@destiny/core/wire/clients/request";
-import { digestOfChange, encodeChange } from "@destiny/core/wire/members/change";
 import type { Handover } from "@destiny/core/wire/members/handover";
 import { endsEpoch, handoverChecks } from "@destiny/core/wire/members/handover";
 import { readyFields } from "@destiny/core/wire/members/ready";
+import { digestOfReconfiguration, encodeReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { approvalStatement, requestStatement } from "@destiny/core/wire/statement";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -63,12 +63,12 @@ function endEpoch(protocol: Protocol, isLastDown = false) {
     leaveBehind(simulation);
   }
   const change = { epoch: 1, serial: 1, description: Uint8Array.of(1), required };
-  const digest = digestOfChange(change, digestOf);
+  const digest = digestOfReconfiguration(change, digestOf);
   const key = trust.clientKey(900);
   const signature = trust.clientSigner(key)(approvalStatement(trust.preamble, digest));
   simulation
     .addClient(0)
-    .submit([encodeChange({ change, digest, approvals: [{ key, signature, valid: null }] })]);
+    .submit([encodeReconfiguration({ change, digest, approvals: [{ key, signature, valid: null }] })]);
   world.run(2 * SECOND);
   const writer = simulation.addClient(1);
   for (let count = 0; count < 200; count += 1) writer.submit([Uint8Array.of(1)]);

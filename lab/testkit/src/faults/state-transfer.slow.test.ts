@@ -38,7 +38,7 @@ class Scene {
     const parameters = { ...PARAMETERS, ...overrides };
     this.cluster = Cluster.of(protocol, { n, seed: 1, parameters, retryMicros: SECOND });
     this.late = n - 1;
-    for (const host of this.cluster.world.hosts) host.disk.historySlotsMax = 0;
+    for (const host of this.cluster.world.hosts) host.disk.retainedSlotsMax = 0;
   }
 
   /** The others, in the order in which the late replica turns to them. */
@@ -392,7 +392,7 @@ test("a crash at any time leaves the old state or the new one, and the next life
 test("a small lag is made good from the logs", () => {
   const scene = new Scene("destiny", 5);
   for (const host of scene.cluster.world.hosts) {
-    host.disk.historySlotsMax = Number.POSITIVE_INFINITY;
+    host.disk.retainedSlotsMax = Number.POSITIVE_INFINITY;
   }
   scene.load(2 * SECOND);
   scene.cluster.run(3 * SECOND);

@@ -101,34 +101,34 @@ function leaving(to: number, oLast: number, prepares: readonly Proposal[]): View
   return { to, base: 0, baseDigest: FIRST_VIEW_DIGEST, oLast, anchor: null, prepares, chain: [] };
 }
 
-/** The admission is decided by replica 0 and the old identity; then there are two of replica 2. */
-function admit(): { readonly scenario: Scenario; readonly admission: Proposal } {
+/** The readmission is decided by replica 0 and the old identity; then there are two of replica 2. */
+function admit(): { readonly scenario: Scenario; readonly readmission: Proposal } {
   const scenario = new Scenario();
-  const admission = present(scenario.headers(AHEAD, 0)[0], "replica 0 has proposed the admission");
-  scenario.old.send(scenario.old.vote(admission), AHEAD);
+  const readmission = present(scenario.headers(AHEAD, 0)[0], "replica 0 has proposed the admission");
+  scenario.old.send(scenario.old.vote(readmission), AHEAD);
   scenario.cluster.run(SECOND / 10);
   expect(scenario.cluster.replica(AHEAD).status().configuration).toBe(1);
   expect(scenario.cluster.replica(LAGGARD).status().configuration).toBe(0);
-  return { scenario, admission };
+  return { scenario, readmission };
 }
 
 /**
  * The old identity goes on with the laggard to view 1 of the configuration before: there they decide what 0
  * does not hear of.
  */
-function decideWithOld(scenario: Scenario, admission: Proposal): void {
+function decideWithOld(scenario: Scenario, readmission: Proposal): void {
   const { cluster, old } = scenario;
   cluster.submit(LAGGARD, "with the old one");
   cluster.run(2 * SECOND);
   old.send(old.complain(0), LAGGARD);
   cluster.run(SECOND);
-  old.send(old.leave(leaving(1, 1, [admission])), LAGGARD);
+  old.send(old.leave(leaving(1, 1, [readmission])), LAGGARD);
   cluster.run(SECOND / 10);
-  old.send(new Body({ value: present(admission.value, "a proposal with its value") }), LAGGARD);
+  old.send(new Body({ value: present(readmission.value, "a proposal with its value") }), LAGGARD);
   cluster.run(SECOND);
   const votes = scenario.headers(LAGGARD, 1).map((header) => old.vote(header));
   expect(votes).toHaveLength(2);
-  // The admission last: whoever executes it leaves.
+  // The readmission last: whoever executes it leaves.
   for (const vote of votes.reverse()) old.send(vote, LAGGARD);
   cluster.run(SECOND);
   expect(cluster.executed(LAGGARD)).toEqual(["with the old one"]);
@@ -148,8 +148,8 @@ function decideWithNew(scenario: Scenario): void {
 }
 
 test("a new identity cannot hide a decision that the old identity made with a lagging replica", () => {
-  const { scenario, admission } = admit();
-  decideWithOld(scenario, admission);
+  const { scenario, readmission } = admit();
+  decideWithOld(scenario, readmission);
   decideWithNew(scenario);
   const { cluster } = scenario;
   expect(cluster.executed(AHEAD)).toEqual([]);

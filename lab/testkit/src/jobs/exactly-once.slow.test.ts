@@ -222,7 +222,7 @@ function disturb(bed: JobStage, random: Random): string[] {
     else if (choice < 10) attempt(() => bed.call("write", { writes, fails: random.chance(0.2) }));
     else if (choice < 16) {
       // A round without calls would finish most jobs.
-      bed.stage.state.turns.isIdle = false;
+      bed.stage.state.workLimiter.isIdle = false;
       bed.round(300);
     } else if (choice === 16) bed.restart();
     else if (choice === 17) bed.enterEpoch(random.chance(0.5) ? bed.clock : undefined);

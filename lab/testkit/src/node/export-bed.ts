@@ -7,8 +7,8 @@ import { NEWEST_FEATURE_LEVEL, rulesOf } from "@destiny/core/kernel/rules";
 import { Part } from "@destiny/core/replica/state/tree/tree-parts";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes, type NodeStore } from "@destiny/core/state-tree/node-store";
-import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { TreeHashing } from "@destiny/core/state-tree/tree-hashing";
 import { type Claim, statementOf } from "@destiny/core/wire/claim";
 import { encodeRoster, GENESIS_ROSTER } from "@destiny/core/wire/members/roster";
 import { MerkleTree } from "@destiny/core/wire/merkle";
@@ -31,7 +31,7 @@ import { type ClusterPlan, initCluster } from "@destiny/operator/init/init-clust
 import { OPEN_CLUSTER, SMALL_CLUSTER } from "./cluster-files.ts";
 
 /** A tree on a disk, with its digest. */
-export interface SealedTree extends StoredTree {
+export interface HashedTree extends StoredTree {
   readonly state: Digest;
 }
 
@@ -41,16 +41,16 @@ export function treeOf(
   nodes: NodeStore = new MemoryNodes(),
   members: Uint8Array = encodeRoster(GENESIS_ROSTER),
   featureLevel: number = NEWEST_FEATURE_LEVEL,
-): SealedTree {
+): HashedTree {
   const hot = new HotNodes(digestOf, nodes);
   const tree = new StateTree(hot, rulesOf({ featureLevel }));
   tree.put(Uint8Array.of(Part.Members, 0, 0, 0, 0, 0, 0), members);
   for (let i = 0; i < values; i += 1)
     tree.put(Uint8Array.of(Part.Map, i >> 8, i), new Uint8Array(1_000).fill(i));
   const { root } = tree.capture();
-  const sealing = new Sealing(root, hot);
-  sealing.advance(Number.POSITIVE_INFINITY);
-  return { nodes, root: root.id, state: sealing.digest };
+  const hashing = new TreeHashing(root, hot);
+  hashing.advance(Number.POSITIVE_INFINITY);
+  return { nodes, root: root.id, state: hashing.digest };
 }
 
 /** The bytes of an export. */
@@ -96,7 +96,7 @@ export class ExportBed {
   }
 
   /** The stable checkpoint with this tree after a slot of an epoch. */
-  async anchor({ state }: SealedTree, seq: number, genesis: Genesis = this.genesis): Promise<Anchor> {
+  async anchor({ state }: HashedTree, seq: number, genesis: Genesis = this.genesis): Promise<Anchor> {
     const part = Uint8Array.of(seq);
     const { root } = new MerkleTree([pageLeaf(0, part, digestOf), state], digestOf);
     const aggregate = await this.certify({ type: "checkpoint", seq, root }, genesis);
@@ -109,7 +109,7 @@ export class ExportBed {
   }
 
   /** The header of an export of epoch 0. */
-  async header(tree: SealedTree, slot = 64): Promise<ExportHeader> {
+  async header(tree: HashedTree, slot = 64): Promise<ExportHeader> {
     const anchor = await this.anchor(tree, slot);
     return { identity: identityOf(this.genesis), handovers: [], slot, state: tree.state, anchor, word: null };
   }

@@ -27,7 +27,7 @@ export function withExternalSigners(survey: Survey, cards: readonly SignerCard[]
   return { ...survey, current, epochs: [current], cluster: toHex(clusterOf(current)) };
 }
 
-/** A signer with a key for lists, as members report it after its admission. */
+/** A signer with a key for lists, as members report it after its readmission. */
 export function readmitted({ bootEpoch, identityKey, shareKey }: SignerCard): ReadmittedSigner {
   return { bootEpoch, identityKey, shareKey, shareProof: "" };
 }

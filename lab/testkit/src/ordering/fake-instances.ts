@@ -53,7 +53,7 @@ export class FakeAgreement implements Agreement {
     this.pursued.push(seq);
   }
 
-  reconfigure(): void {}
+  onReadmission(): void {}
 
   suspect(view: View): void {
     this.suspected.push(view);

@@ -65,7 +65,7 @@ test("later writes and a compaction change no answer, and a freed page gets none
   expect([followed.pages.length, followed.changedAnswers()]).toEqual([60, []]);
   const { store } = followed;
   const draft = new StoreDraft(present(store.service.state.entries, "a tree"), 0, store);
-  draft.trimHistory({ bytesKept: 1e9, compactedBytesKept: 0 });
+  draft.trimRevisionLog({ bytesKept: 1e9, compactedBytesKept: 0 });
   expect(new Set(followed.changedAnswers())).toEqual(new Set(["unknown"]));
   expect(followed.changedAnswers().length).toBeLessThan(40);
 });
@@ -87,7 +87,7 @@ test("a reader passes freed changes of other keys, but none of its own", () => {
     });
   const [quiet, unchanged] = answers();
   const draft = new StoreDraft(present(store.service.state.entries, "a tree"), 0, store);
-  draft.trimHistory({ bytesKept: 1e9, compactedBytesKept: 0 });
+  draft.trimRevisionLog({ bytesKept: 1e9, compactedBytesKept: 0 });
   expect(answers()).toEqual([quiet, unchanged, [0, "unknown"]]);
 });
 

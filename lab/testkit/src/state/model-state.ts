@@ -5,8 +5,8 @@ import { invariant, present } from "@destiny/core/kernel/invariant";
 import { TreeSnapshot } from "@destiny/core/replica/checkpoints/transfer/tree-snapshot";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
-import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { TreeHashing } from "@destiny/core/state-tree/tree-hashing";
 import { MerkleTree } from "@destiny/core/wire/merkle";
 import { Anchor, pageLeaf } from "@destiny/core/wire/peers/anchor";
 import { CheckpointProof } from "@destiny/core/wire/peers/progress";
@@ -27,11 +27,11 @@ export class ModelState {
     const tree = new StateTree(nodes);
     for (const [index, value] of values.entries()) tree.put(Uint8Array.of(1, index >> 8, index), value);
     const { root } = tree.capture();
-    new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+    new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
     this.snapshot = new TreeSnapshot(root, nodes);
 
     const part = Uint8Array.of(seq);
-    const leaves = [pageLeaf(0, part, hash), present(root.digest, "a sealed tree")];
+    const leaves = [pageLeaf(0, part, hash), present(root.digest, "a hashed tree")];
     const merkle = new MerkleTree(leaves, hash);
     const proof = new CheckpointProof({ seq, root: merkle.root, aggregate: new Uint8Array(48) });
     this.anchor = new Anchor({ proof, part, pageCount: leaves.length, path: merkle.path(0) });

@@ -140,7 +140,7 @@ export class StoreInMemory {
   eraseCompacted(): void {
     const entries = new PartEntries(this.tree, Part.Map);
     const retention = { bytesKept: Number.MAX_SAFE_INTEGER, compactedBytesKept: 0 };
-    while (new StoreDraft(entries, 0, {}).trimHistory(retention));
+    while (new StoreDraft(entries, 0, {}).trimRevisionLog(retention));
   }
 
   /** A source of certified reads of the history, for the present state. */

@@ -9,8 +9,8 @@ import { TreeSnapshot } from "@destiny/core/replica/checkpoints/transfer/tree-sn
 import { findDamage } from "@destiny/core/state-tree/damage";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import type { Branch } from "@destiny/core/state-tree/node";
-import { Sealing } from "@destiny/core/state-tree/sealing";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
+import { TreeHashing } from "@destiny/core/state-tree/tree-hashing";
 import type { Anchor } from "@destiny/core/wire/peers/anchor";
 import { type FetchNodes, StatePages } from "@destiny/core/wire/peers/state-transfer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -50,15 +50,15 @@ export class TreeMachine {
     if (this.saved !== null) this.tree.adopt(this.saved);
   }
 
-  /** The writes of `meanwhile` run while the checkpoint is being sealed. */
+  /** The writes of `meanwhile` run while the checkpoint is being hashed. */
   checkpoint(meanwhile: readonly (() => unknown)[] = []): Branch {
     const { root, replaced } = this.tree.capture();
-    const sealing = new Sealing(root, this.nodes);
+    const hashing = new TreeHashing(root, this.nodes);
     for (const write of meanwhile) {
       write();
-      sealing.advance(1);
+      hashing.advance(1);
     }
-    sealing.advance(Number.POSITIVE_INFINITY);
+    hashing.advance(Number.POSITIVE_INFINITY);
     const dropped = replaced.map((node) => (typeof node === "number" ? node : node.id));
     this.disk.save(1, { nodes: { end: this.nodes.end, dropped } });
     this.saved = root;

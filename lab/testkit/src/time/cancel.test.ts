@@ -30,7 +30,7 @@ function start(options: Options = {}) {
     const operation = encodeOperation(OperationKind.Command, encodeJson(["run"]));
     const sent = request(client, timestamp, [operation]);
     let [reply] = stage.run(...(hasTime ? timed(1, sent) : [sent]));
-    // A costly command leaves a debt of work, which rounds repay.
+    // A costly command leaves a deficit of tokens, which rounds refill.
     while (hasTime && reply === undefined) [reply] = stage.agree(1);
     const text = reply?.[0] ?? "";
     return text.startsWith("error: ") ? text : JSON.parse(text);

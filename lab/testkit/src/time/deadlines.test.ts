@@ -60,13 +60,16 @@ test("a call needs no time after the last scheduled command, and in the store", 
   }
 });
 
-test.each([0, 50_000])("a call with a debt of %i follows more due commands than a round runs", (debt) => {
-  const stage = scheduled(new Array<string>(2_100).fill("at 5000 close"));
-  if (debt > 0) stage.state.turns.addDebt(keyOf("bidder"), debt);
-  stage.run(...timed(9_000, BID));
-  for (let round = 0; round < 4; round += 1) stage.agree(9_000);
-  expect(stage.diary.lines.indexOf("bid")).toBe(2_100);
-});
+test.each([0, 50_000])(
+  "a call with a deficit of %i follows more due commands than a round runs",
+  (deficit) => {
+    const stage = scheduled(new Array<string>(2_100).fill("at 5000 close"));
+    if (deficit > 0) stage.state.workLimiter.spend(keyOf("bidder"), deficit);
+    stage.run(...timed(9_000, BID));
+    for (let round = 0; round < 4; round += 1) stage.agree(9_000);
+    expect(stage.diary.lines.indexOf("bid")).toBe(2_100);
+  },
+);
 
 test("a late call follows a deadline that a late command schedules, and no endless chain holds it", () => {
   const stage = scheduled(["at 5000 at 6000 at 7000 close", "again"]);

@@ -248,7 +248,7 @@ test("steps count as their identity's work, and a renewal behind a waiting write
   const stage = deletingStage();
   expect(send(stage, "bob", txn(put(LAST, 1)), encodeRequest({ type: "keepAlive", lease: 1 }))).toEqual([]);
   expect(round(stage, NOW + 500)).toEqual([]);
-  expect(stage.state.turns.allowanceOf(keyOf("ann"))).toBe(
+  expect(stage.state.workLimiter.allowanceOf(keyOf("ann"))).toBe(
     WORK_LIMITS.identityMax - WORK_LIMITS.deletionStepMax,
   );
   const [written = NO_BYTES, renewed = NO_BYTES] = round(stage, NOW + 3_000);

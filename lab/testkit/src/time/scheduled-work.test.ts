@@ -186,7 +186,7 @@ test("an account whose commands multiply is still served itself", () => {
   expect(waitOf("flood").length).toBeLessThan(scheduled + 10);
 });
 
-// Each round repays a turn, and the chain's next step is due before the calls of that round.
+// Each round refills the bucket, and the chain's next step is due before the calls of that round.
 test.each([
   ["within its budget", 2_000, false],
   ["beyond its budget", 1, false],

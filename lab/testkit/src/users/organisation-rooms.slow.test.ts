@@ -11,7 +11,7 @@ import { defaultParameters } from "@destiny/core/parameters";
 import { START } from "@destiny/core/replica/base/order-position";
 import { type ClientRead, type ReadSource, ReadTopic } from "@destiny/core/replica/base/read-source";
 import { CallerPart } from "@destiny/core/replica/execution/invocation/caller-reads";
-import { Gate } from "@destiny/core/replica/intake/gate/gate";
+import { AdmissionControl } from "@destiny/core/replica/intake/admission-control/admission-control";
 import { RequestQueue } from "@destiny/core/replica/intake/request-queue";
 import { WaitingReads } from "@destiny/core/replica/reads/certified/waiting-reads";
 import { Dependencies } from "@destiny/core/replica/reads/live/dependencies";
@@ -73,24 +73,24 @@ function assignments(): Take {
   return (key) => pending.offer(moveOf(key));
 }
 
-function gateOf(tell: (client: string, wait?: number) => void): Gate {
+function admissionControlOf(tell: (client: string, wait?: number) => void): AdmissionControl {
   const requests = {
     release: () => true,
     isPending: () => true,
-    waitsForDebt: () => false,
+    isThrottled: () => false,
     coordinates: () => true,
     awaitsAssignmentOf: () => false,
   };
-  return new Gate({ ...requests, now: () => 0, tell, callerOf });
+  return new AdmissionControl({ ...requests, now: () => 0, tell, callerOf });
 }
 
-function turnsAtGate(): Take {
+function sessionsThatAsk(): Take {
   let hasTurn = false;
-  const gate = gateOf((_, wait) => {
+  const admissionControl = admissionControlOf((_, wait) => {
     hasTurn = wait !== LOST_MICROS;
   });
   return (key) => {
-    gate.ask(key, 100_000);
+    admissionControl.ask(key, 100_000);
     return hasTurn;
   };
 }
@@ -133,7 +133,7 @@ function bundles(units: number, bytes: number): Take {
   const runner = { position: START, units: units - 50, onExecuted() {}, run: () => run };
   const parts = { self: 0, runId: 7, faults, port, hash, callerOf, jobs: { certify() {} } };
   const reads = new UnanimousReads(
-    { ...parts, serves: () => true, hasLongDebt: () => false } as never,
+    { ...parts, serves: () => true, hasLongDeficit: () => false } as never,
     runner as never,
   );
   reads.polls.awaitedRuns();
@@ -195,7 +195,7 @@ function recordedReads(): Take {
 test.each<[string, number, number, () => Take]>([
   ["waiting requests", 10, 20, intake],
   ["pending assignments", 256, 1_024, assignments],
-  ["turns at the gate", 1_024, 8_192, turnsAtGate],
+  ["sessions that ask for credits", 1_024, 8_192, sessionsThatAsk],
   ["repeated proofs", 128, 256, lateProofs],
   ["waiting reads", 1_024, 8_192, () => waitingReads(false).wait],
   ["certified pages in a tick", 8, 16, () => waitingReads(true).resolve],
@@ -272,15 +272,15 @@ test("a key that ends while it has a request and an assignment frees its organis
   }
 });
 
-test("an organisation has one turn at the gate, however many of its users wait", () => {
+test("an organisation has one turn in admission control's fair queue, however many of its users wait", () => {
   const granted: string[] = [];
-  const gate = gateOf((client, wait) => void (wait === 0 && granted.push(client)));
-  for (const key of [...staff(50), ...OTHERS]) gate.ask(key, 1_000_000);
+  const admissionControl = admissionControlOf((client, wait) => void (wait === 0 && granted.push(client)));
+  for (const key of [...staff(50), ...OTHERS]) admissionControl.ask(key, 1_000_000);
   for (const key of granted) {
-    gate.withdraw(key);
-    gate.renew();
+    admissionControl.withdraw(key);
+    admissionControl.renew();
   }
-  // The organisation has had two permits before the others ask, and then has one turn like each of them.
+  // The organisation has had two credits before the others ask, and then has one turn like each of them.
   expect(granted.slice(0, 3 + OTHERS.length)).toEqual(expect.arrayContaining(OTHERS));
 });
 
@@ -324,10 +324,12 @@ test("a replica counts requests, turns, reads and live queries for the users in 
 
   expect(new Set(keys.map((key) => create.mock.lastCall?.[0].superior.callerOf?.(key))).size).toBe(1);
   replica.submitAll(keys.map((key) => sized(key + USER_PREFIX.padEnd(SESSION_BYTES), 2_000)));
-  const { taken: placed, waiting } = replica.gate.report();
+  const { taken: placed, waiting } = replica.admissionControl.report();
   expect(((placed + waiting) * 2_000) / 2 ** 22).toBeCloseTo(1 / 4, 1);
-  for (const key of keys) replica.gate.ask(key, 1);
-  expect([[...replica.gate.asks()].length, taken(ReadTopic.Description, NO_BYTES)]).toEqual([1_024, 1_024]);
+  for (const key of keys) replica.admissionControl.ask(key, 1);
+  expect([[...replica.admissionControl.asks()].length, taken(ReadTopic.Description, NO_BYTES)]).toEqual([
+    1_024, 1_024,
+  ]);
   // A replica opens feeds only while a quorum confirms it.
   for (const peer of [1, 2])
     replica.receive(peer, ROOT, new Status({ executed: 0, stable: 0, decided: [], views: [] }));

@@ -7,7 +7,7 @@ import { encodeRequest } from "@destiny/core/key-value/requests";
 import type { Parameters } from "@destiny/core/parameters";
 import { TIME_LIMITS } from "@destiny/core/replica/execution/time/limits";
 import { WORK_LIMITS } from "@destiny/core/replica/execution/time/work-limits";
-import type { EventShares } from "@destiny/core/replica/state/events/event-shares";
+import type { EventQuotas } from "@destiny/core/replica/state/events/event-quotas";
 import { encodeKeyedCommand } from "@destiny/core/replica/state/idempotency/keyed-command";
 import { WritePace } from "@destiny/core/replica/state/quota/write-pace";
 import type { Invocation } from "@destiny/core/service/interface/invocation";
@@ -122,7 +122,7 @@ test("an organisation's keys have the work of one key, and its issuer still revo
       .flatMap(() => round())
       .filter(Boolean),
   ).toHaveLength(64);
-  expect([state.time.deferred.size, state.turns.waiting.size]).toEqual([0, 0]);
+  expect([state.time.deferred.size, state.workLimiter.waiting.size]).toEqual([0, 0]);
 });
 
 test("a user's long request does not keep a colleague waiting", () => {
@@ -186,12 +186,12 @@ test("a share of the state, the events and the log holds for the whole organisat
 
 test("an organisation writes at one pace, and is one writer of kept events", () => {
   const pace = new WritePace(accountOf);
-  const { shares } = open({}, () => new KeyValue()).state.events;
+  const { quotas } = open({}, () => new KeyValue()).state.events;
   const users = STAFF.map((name) => userIdOf("acme", name, digestOf));
   for (const user of users) pace.add(user, 0.1);
   const callers = [userIdOf("acme", "new", digestOf), userIdOf("rival", "0", digestOf), keyOf(PLAIN)];
   expect(callers.map((caller) => pace.mustWait(caller))).toEqual([true, false, false]);
-  expect(new Set([...users, ...callers].map((caller) => (shares as EventShares).shareOf(caller))).size).toBe(
+  expect(new Set([...users, ...callers].map((caller) => (quotas as EventQuotas).shareOf(caller))).size).toBe(
     3,
   );
 });

@@ -12,7 +12,7 @@ const HEADS_MAX = 600;
 const LABELS_MAX = 60;
 const BAR_PIXELS = 4;
 /** The share of its way at which the arrow of a message ends that does not arrive. */
-const LOST_SHARE = 0.45;
+const LOST_FRACTION = 0.45;
 
 /** How many messages overlap the span, and how many of them are counted in bars. */
 export interface MessageCounts {
@@ -24,7 +24,7 @@ export interface MessageCounts {
 export function arrowOf(frame: Frame, message: Transmission): Line {
   const from = frame.y(message.party);
   const to = frame.y(message.to);
-  const y = arrivalOf(message) === null ? from + (to - from) * LOST_SHARE : to;
+  const y = arrivalOf(message) === null ? from + (to - from) * LOST_FRACTION : to;
   return [frame.x(message.at), from, frame.x(frame.model.ends[message.id] ?? 0), y];
 }
 

@@ -7,7 +7,7 @@ import type { Actions } from "../use-selection.ts";
 import { duration, instanceName, partyName, titleOf, WAIT_NAMES } from "../words.ts";
 
 /** Waits below this share of the latency are listed only on request. */
-const SHORT_SHARE = 0.01;
+const SHORT_FRACTION = 0.01;
 
 interface WaitsProps {
   readonly recording: Recording;
@@ -70,7 +70,7 @@ function Links({
   actions,
 }: Omit<WaitsProps, "command"> & { readonly chain: Chain }): JSX.Element {
   const [showsAll, setShowsAll] = useState(false);
-  const isLong = ({ from, to }: Wait): boolean => to - from >= chain.latency * SHORT_SHARE;
+  const isLong = ({ from, to }: Wait): boolean => to - from >= chain.latency * SHORT_FRACTION;
   const short = chain.waits.filter((wait) => !isLong(wait));
   const rowsOf = (waits: readonly Wait[], isPart: boolean): JSX.Element[] =>
     waits

@@ -9,14 +9,14 @@ interface NamedGate extends GateStatus {
   readonly accounts: readonly NamedAccount[];
 }
 
-/** A replica's gate, with the names that the epoch gives to keys. */
+/** A replica's admission control, with the names that the epoch gives to keys. */
 export function namedGateOf({ gate }: StatusReport, names: Names = {}): NamedGate | undefined {
   return (
     gate && { ...gate, accounts: gate.accounts.map((each) => ({ ...each, name: names[each.key ?? ""] })) }
   );
 }
 
-/** Sentences about the gates that make calls wait, or have lately refused some. */
+/** Sentences about the replicas that make calls wait, or have lately refused some. */
 export function gateRemarksOf(reports: readonly StatusReport[], names?: Names): string[] {
   return reports.flatMap((report) => {
     const gate = namedGateOf(report, names);

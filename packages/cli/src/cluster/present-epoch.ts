@@ -4,7 +4,7 @@ import { readClusterFile } from "@destiny/client/cluster-file";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { toHex } from "@destiny/core/wire/hex";
-import { readChange } from "@destiny/core/wire/members/change";
+import { readReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { DecodeError, Reader } from "@destiny/core/wire/reader";
 import { readHandovers } from "@destiny/node/configuration/chain-files";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -140,7 +140,7 @@ async function pendingOf(
   const pending = agreeingReports(reports, 1, (report) => report.pending?.change)[0]?.pending;
   if (!pending) return null;
   try {
-    const approved = readChange(new Reader(Buffer.from(pending.change, "base64").subarray(1)));
+    const approved = readReconfiguration(new Reader(Buffer.from(pending.change, "base64").subarray(1)));
     const proposal = proposalOf(toHex(clusterOf(genesis)), approved);
     const [round, joiners] = await Promise.all([
       askPresentAndNextMembers(genesis, proposal.next, undefined),

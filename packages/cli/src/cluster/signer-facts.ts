@@ -19,7 +19,7 @@ interface SignerFacts {
   readonly bootEpoch: number | null;
   /** The tier that the running signer claims; null if its replica does not answer. */
   readonly reportedTier: string | null;
-  /** The approval that the replica's new signer still needs for its admission; null if it needs none. */
+  /** The approval that the replica's new signer still needs for its readmission; null if it needs none. */
   readonly awaitedApproval: string | null;
 }
 
@@ -65,7 +65,7 @@ export function trustFactsOf(genesis: Genesis, statuses: readonly (StatusReport 
 /**
  * The boot epoch of a replica's admitted signer. A replica whose signer is lost does not run, so its peers'
  * reports are used. The most frequent value wins, and in a tie the value from the replica that has executed
- * more admissions.
+ * more readmissions.
  */
 function admittedBootEpoch(id: number, present: readonly StatusReport[]): number | null {
   const said = present

@@ -1,9 +1,9 @@
 import { KEY_VALUE } from "@destiny/core/key-value/key-value";
 import { DEFAULT_RETENTION, newClusterParameters } from "@destiny/core/parameters";
 import { toHex } from "@destiny/core/wire/hex";
-import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { faultsOfGenesis, provesReplies } from "@destiny/node/genesis/check-genesis";
 import { keyWithName, mistakeInNames, quoteName } from "@destiny/node/genesis/client-names";
+import { policyTestOf } from "@destiny/node/genesis/client-policy";
 import { foundingDigestOf } from "@destiny/node/genesis/founding-data";
 import { clusterOf, type Genesis, type HostPort, parametersOf } from "@destiny/node/genesis/genesis";
 import { describeReaders, historyOf, isHistoryClosed } from "@destiny/node/genesis/history-readers";
@@ -252,7 +252,7 @@ function clientLines(genesis: Genesis): string[] {
 /** All names are shown, because each key with a name acts for whoever has that name. */
 function nameLines({ admission, replicas }: Genesis): string[] {
   const mistake = mistakeInNames(admission.names, admission.issuers);
-  const admits = admissionTestOf(admission);
+  const admits = policyTestOf(admission);
   const lines = Object.keys(admission.names ?? {}).map((key) => {
     if (!admits(key)) return `${keyWithName(key, admission)}, not admitted`;
     const owner = replicas.find(({ gatewayKey }) => gatewayKey === key);

@@ -5,7 +5,7 @@ import { UsageError } from "../output/failure.ts";
 import { readIssuers } from "../users/issuer-arguments.ts";
 import { readSealingKey } from "../users/sealing-arguments.ts";
 
-/** The options that put keys on a card without drawing them. */
+/** The options that put keys on a card without generating them. */
 export interface ExistingKeyOptions {
   readonly organisation?: string;
   readonly admin?: string;

@@ -29,7 +29,7 @@ test("a gateway with a key has a lasting token, unless a flag says how callers a
   expect(() => tokenFileOf({ listen, key: join(folder, "missing", "org.key") })).toThrow("--token-file");
 });
 
-test("a port beyond loopback needs TLS, or the user's word", () => {
+test("a port beyond loopback needs TLS, or the user's explicit consent", () => {
   checkEncryption({ listen, etcd: listen });
   expect(() => checkEncryption({ listen: exposed, tokenFile: "token" })).toThrow(/^--listen .*--without-tls/);
   expect(() => checkEncryption({ listen, etcd: exposed })).toThrow(/^--etcd /);

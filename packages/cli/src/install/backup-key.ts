@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 import { createClientKey, readClientId, readExposedClientId } from "@destiny/node/configuration/key-files";
 import { FILES } from "@destiny/node/configuration/replica-files";
 import { readSettings } from "@destiny/node/configuration/replica-settings";
-import { namedKeysOf } from "@destiny/node/genesis/admission";
+import { namedKeysOf } from "@destiny/node/genesis/client-policy";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { historyOf, trustedReadersOf } from "@destiny/node/genesis/history-readers";
 import { readText } from "@destiny/system/files/read-text";
@@ -35,7 +35,7 @@ export function readAuditorKey(
   return readText(path, "name the key of an auditor");
 }
 
-/** Installs the key of backup, follower and mirror. Without one, an installed key stays, or a new one is drawn. */
+/** Installs the key of backup, follower and mirror. Without one, an installed key stays, or a new one is generated. */
 export function installAuditorKey(root: string, key: string | undefined): void {
   const path = join(root, PLACES.backupKey);
   mkdirSync(dirname(path), { recursive: true });

@@ -121,7 +121,7 @@ async function readKey(plan: PartPlan, hasReplica: boolean): Promise<string | un
   return readText(auditorKey, "name the key of an auditor");
 }
 
-/** The installed file may have the only copy of a key, if that key was drawn there. */
+/** The installed file may have the only copy of a key, if that key was generated there. */
 function checkNoKeyIsLost({ root, part }: PartPlan, { folder, sealingKeys }: Part): void {
   const path = join(root, part === "gateway" ? join(folder, "sealing.key") : PLACES.sealingKey);
   if (sealingKeys === undefined || !existsSync(path)) return;

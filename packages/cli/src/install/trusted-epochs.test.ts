@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { present } from "@destiny/core/kernel/invariant";
 import { statementOf } from "@destiny/core/wire/claim";
 import { toHex } from "@destiny/core/wire/hex";
-import { digestOfChange } from "@destiny/core/wire/members/change";
 import { encodeHandover, handoverClaim } from "@destiny/core/wire/members/handover";
+import { digestOfReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { toDigest } from "@destiny/core/wire/reader";
 import { approvalStatement } from "@destiny/core/wire/statement";
 import { CheckQueue } from "@destiny/crypto/bls/check-queue";
@@ -29,7 +29,7 @@ async function handoverOf({ genesis, directory, replicaDirectories }: InitialClu
   const preamble = preambleOf(genesis);
   const description = encodeDescription({ ...genesis, epoch: 1, identity: toHex(clusterOf(genesis)) });
   const change = { epoch: 1, serial: 1, description, required: [] };
-  const digest = digestOfChange(change, digestOf);
+  const digest = digestOfReconfiguration(change, digestOf);
   const key = openEd25519().keyFromSeed(readClientKey(join(directory, "admin.key")));
   const signature = key.sign(approvalStatement(preamble, digest));
   const approvals = [{ key: toDigest(key.publicKey), signature, valid: null }];

@@ -17,7 +17,7 @@ import { MARKS_VARIABLE, ProcessTree, signalAll } from "./process-tree.ts";
 const SIGNALLED = 128;
 const POLL_MILLIS = 50;
 /** A command whose lock is about to expire has this share of the time to live between SIGTERM and SIGKILL. */
-const LAST_GRACE_SHARE = 0.1;
+const LAST_GRACE_FRACTION = 0.1;
 
 /** How a locked command is ended. */
 export interface Ending {
@@ -61,7 +61,7 @@ export async function runLocked(
   const tree = new ProcessTree(mark);
   tree.addRoot(child.pid as number);
   inform(child.pid);
-  const informing = setInterval(() => inform(), ending.ttlMillis * LAST_GRACE_SHARE);
+  const informing = setInterval(() => inform(), ending.ttlMillis * LAST_GRACE_FRACTION);
   try {
     return await supervise(lock, child, tree, ending);
   } finally {
@@ -97,7 +97,7 @@ async function supervise(
   tree: ProcessTree,
   ending: Ending,
 ): Promise<number> {
-  const lastGrace = Math.min(ending.graceMillis, ending.ttlMillis * LAST_GRACE_SHARE);
+  const lastGrace = Math.min(ending.graceMillis, ending.ttlMillis * LAST_GRACE_FRACTION);
   const isExpiring = (): boolean => lock.remainingMillis <= lastGrace + POLL_MILLIS;
   const isRunning = (): boolean => child.exitCode === null && child.signalCode === null;
   while (isRunning() && !interruption().aborted && !isExpiring()) await sleep(POLL_MILLIS);

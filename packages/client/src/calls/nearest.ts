@@ -224,7 +224,7 @@ interface RoundTripSurvey {
 export interface Answers {
   /** The round-trip time of each replica that has answered the hello. */
   readonly trips: ReadonlyMap<ReplicaId, Micros>;
-  /** The replicas whose gates make calls wait. */
+  /** The replicas that make calls wait for credits. */
   readonly crowded: ReadonlySet<ReplicaId>;
   /** Whether several replicas propose, and a client's id alone selects its proposer, as in MirBFT. */
   readonly hasBuckets?: boolean;

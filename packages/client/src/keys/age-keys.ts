@@ -1,6 +1,6 @@
 // The keys of age. The library is loaded at the first use.
 
-/** Draws a secret X25519 key: `AGE-SECRET-KEY-1…`. */
+/** Generates a secret X25519 key: `AGE-SECRET-KEY-1…`. */
 export async function drawIdentity(): Promise<string> {
   return (await import("age-encryption")).generateX25519Identity();
 }

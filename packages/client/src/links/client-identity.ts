@@ -13,7 +13,7 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { type ClientKey, callerOf } from "../users/client-key.ts";
 
 /**
- * Draws the id of a client session. Two of its bytes select the session's first coordinator
+ * Generates the id of a client session. Two of its bytes select the session's first coordinator
  * (`defaultCoordinatorOf`): the given replica, or the default coordinator of the given key. Its prefix tells
  * replicas whether the key acts for a user, and that this library verifies joined results.
  */

@@ -106,7 +106,7 @@ export class HintFeed {
     return this.#channel !== undefined;
   }
 
-  /** Whether the hints are the replica's word. Otherwise they can only cause reads. */
+  /** Whether the hints are authenticated as the replica's. Otherwise they can only cause reads. */
   get isVerified(): boolean {
     return this.#channel?.isVerified === true;
   }

@@ -1,5 +1,5 @@
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { GatedStage, IDLE } from "@destiny/testkit/client/gated-stage";
+import { CreditStage, IDLE } from "@destiny/testkit/client/credit-stage";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 
@@ -229,7 +229,7 @@ test.each([{ isContended: true }, { batchBytes: 32_768 }] as const)(
   "a client stays at a slow coordinator only if the other replicas report %j themselves",
   (load) => {
     const movesWith = (reporters: readonly ReplicaId[]): number => {
-      const stage = new GatedStage(4);
+      const stage = new CreditStage(4);
       for (const replica of reporters) stage.tell(replica, { queue: { ...IDLE, ...load } });
       advise(stage, 0);
       return serve(stage, 60, () => 1_000).length;

@@ -24,7 +24,7 @@ test.each([
   stage.notice(0, latest);
   stage.up(0, 0);
   const ticket = stage.submit(1);
-  // One replica's word is nothing, and an old timestamp is not worth sending: the others are asked.
+  // One replica's statement proves nothing, and an old timestamp is not worth sending: the others are asked.
   expect([stage.takeRequests(), stage.dialled]).toEqual([[], [0, 1, 2]]);
   stage.notice(1, latest);
   const request = stage.takeRequest();

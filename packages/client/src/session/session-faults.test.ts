@@ -1,6 +1,6 @@
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { GatedStage } from "@destiny/testkit/client/gated-stage";
+import { CreditStage } from "@destiny/testkit/client/credit-stage";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import { expect, test } from "vitest";
 
@@ -14,7 +14,7 @@ function asked(n: number, coordinator = 0): { stage: SessionStage; request: Requ
 }
 
 test("H25: a coordinator that enough replicas say is away is left at once, for one that is not", () => {
-  const stage = new GatedStage(5);
+  const stage = new CreditStage(5);
   const request = stage.send();
   const away = (from: number): void => stage.reply(from, stage.cluster.noHome(request, 0, [0, 1, 3, 4]));
   for (const from of [1, 3, 3]) away(from);
@@ -37,14 +37,14 @@ test("H25: fewer replicas than hold a correct one send us nowhere", () => {
 });
 
 test("where all are away, a client asks at a limited pace, and finds the first that returns", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   const request = stage.send();
   stage.down(0);
   let questions = 0;
   for (let step = 0; step < 1_000; step += 1) {
-    const { asked: gates } = stage;
+    const { asked: askedReplicas } = stage;
     stage.takeSent();
-    for (const from of gates) {
+    for (const from of askedReplicas) {
       questions += 1;
       stage.reply(from, stage.cluster.noHome(request, 0, [0, 1, 2]));
       stage.tell(from, { uploadWait: 1 });
@@ -57,7 +57,7 @@ test("where all are away, a client asks at a limited pace, and finds the first t
 });
 
 test("who was away once may be asked for again after a reply", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   const request = stage.send();
   for (const from of [2, 0]) stage.reply(from, stage.cluster.noHome(request, 0, [0, 1]));
   expect([stage.untilMove(), stage.coordinator]).toEqual([0, 2]);
@@ -119,7 +119,7 @@ test("the reminders never end: replicas without notices all get the request agai
 });
 
 test("after an outage of all replicas, a call waits only for its coordinator's link, unless that one is dead or silent", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   const awaited = (isBack = true): number[] =>
     [0, 1, 2].filter((replica) => stage.session.awaitsLink(replica, isBack));
   expect(awaited()).toEqual([]);

@@ -1,11 +1,11 @@
-import { GatedStage } from "@destiny/testkit/client/gated-stage";
+import { CreditStage } from "@destiny/testkit/client/credit-stage";
 import { expect, test } from "vitest";
 import { DeadlineError } from "../client-errors.ts";
 
 test("a session neither reminds nor moves while bytes arrive, and does both on time afterwards", () => {
-  const usual = new GatedStage(3);
+  const usual = new CreditStage(3);
   usual.send();
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   stage.send();
   stage.isReceiving = true;
   stage.pass(60_000);
@@ -15,7 +15,7 @@ test("a session neither reminds nor moves while bytes arrive, and does both on t
 });
 
 test("a call's deadline does not grow, and the next call leaves a coordinator that sends only other bytes", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   stage.isReceiving = true;
   const ticket = stage.submit(1, 10_000);
   expect(stage.until(() => stage.outcome(ticket) !== undefined)).toBe(10_000);

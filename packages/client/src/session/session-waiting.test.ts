@@ -1,13 +1,13 @@
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { GatedStage, IDLE } from "@destiny/testkit/client/gated-stage";
+import { CreditStage, IDLE } from "@destiny/testkit/client/credit-stage";
 import { expect, test } from "vitest";
 import { OverloadedError } from "../client-errors.ts";
 import { Backlog } from "./queue/backlog.ts";
 
 const WORKING = { ...IDLE, isProgressing: true };
 
-class Stage extends GatedStage {
+class Stage extends CreditStage {
   constructor(assigns = true) {
     super(3, { assigns, leavesSlow: false });
     this.answer(this.put());
@@ -43,7 +43,7 @@ test.each(["silence", "Busy"])(
   },
 );
 
-test("in a crowd, a client returns its standing permit once, and sends no early inquiry", () => {
+test("in a crowd, a client returns its standing credit once, and sends no early inquiry", () => {
   const stage = new Stage();
   stage.put();
   for (let notices = 0; notices < 2; notices += 1) stage.tell(0, { queue: { ...IDLE, isContended: true } });
@@ -184,7 +184,7 @@ test("a client that has spread stays when its rate falls because replies are slo
 
 const LONG = [new Uint8Array(100_000)];
 
-/** A client without a recent reply, which has asked for a permit. */
+/** A client without a recent reply, which has asked for a credit. */
 function asking(deadlineMillis: number, assigns = true): [Stage, number] {
   const stage = new Stage(assigns);
   stage.pass(10_000);
@@ -193,7 +193,7 @@ function asking(deadlineMillis: number, assigns = true): [Stage, number] {
   return [stage, ticket];
 }
 
-test("a first long request waits for the coordinator's permit, and later ones only while permits are contended", () => {
+test("a first long request waits for the coordinator's credit, and later ones only while credits are contended", () => {
   const [stage] = asking(30_000);
   stage.tell(1, { uploadWait: 0 });
   expect(stage.takeKinds()).toEqual([]);
@@ -206,7 +206,7 @@ test("a first long request waits for the coordinator's permit, and later ones on
   expect(stage.takeKinds()).toEqual(["inquire 0"]);
 });
 
-test("a quick reply after a long wait for the permit does not free the next request from asking", () => {
+test("a quick reply after a long wait for the credit does not free the next request from asking", () => {
   const [stage] = asking(30_000);
   for (let second = 0; second < 9; second += 1) {
     stage.tell(0, { uploadWait: 1e6 });

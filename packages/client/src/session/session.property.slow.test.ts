@@ -1,7 +1,7 @@
 import { Random } from "@destiny/core/kernel/random";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { CONTENDED, IDLE } from "@destiny/testkit/client/gated-stage";
+import { CONTENDED, IDLE } from "@destiny/testkit/client/credit-stage";
 import { SessionStage } from "@destiny/testkit/client/session-stage";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";

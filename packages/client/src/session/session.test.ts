@@ -336,7 +336,7 @@ test.each([
   [RefusalCode.Malformed, false],
   [RefusalCode.TooFarAhead, true],
 ])(
-  "refusal %d: one replica's word makes us ask the others, and enough settle it",
+  "refusal %d: one replica's statement makes us ask the others, and enough settle it",
   (code, mayHaveExecuted) => {
     const stage = new SessionStage(5);
     stage.begin(0);

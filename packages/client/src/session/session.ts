@@ -17,8 +17,8 @@ import type { SendWindow } from "./requests/send-window.ts";
 import type { ProofJob, SessionOptions, SessionPort } from "./requests/session-port.ts";
 import { SHORT_BYTES_MAX, type Submission } from "./requests/submission.ts";
 import { Coordination } from "./sending/coordination.ts";
+import { Credits } from "./sending/credits.ts";
 import { Links } from "./sending/links.ts";
-import { Permits } from "./sending/permits.ts";
 import { RequestSender } from "./sending/request-sender.ts";
 import { Submissions } from "./sending/submissions.ts";
 
@@ -27,7 +27,7 @@ const KEY_USED_UP_MESSAGE = "this key has used up its timestamps: take another k
 /**
  * The client side of the protocol (DQBFT 3.2.6, linear-hybster.md 5) as a state machine without IO. The
  * driver passes in events with the current time, and the session acts through its {@link SessionPort}.
- * `advance` takes a bundle from the queue, if {@link Permits} allows that, signs it, and sends it to the
+ * `advance` takes a bundle from the queue, if {@link Credits} allows that, signs it, and sends it to the
  * coordinator, which {@link Moves} chooses. `receive` passes a reply with a certificate to the port for verification, and
  * `verified` then settles the submission. A reply is accepted only with a valid certificate, from f + 1
  * replicas that agree, or from a replica that the port trusts.
@@ -45,7 +45,7 @@ export class Session {
   /** Tracks which replica is this client's coordinator, and a pending request for another one. */
   readonly #coordination: Coordination;
   readonly #sender: RequestSender;
-  readonly #permits: Permits;
+  readonly #credits: Credits;
   readonly #moves: Moves;
   readonly #refusals: Refusals;
   readonly #awaitedProofs: AwaitedProofs;
@@ -77,8 +77,8 @@ export class Session {
     };
     const sender = new RequestSender(parts);
     this.#sender = sender;
-    this.#permits = new Permits(parts, this.queue);
-    this.#moves = new Moves({ ...parts, sender, permits: this.#permits });
+    this.#credits = new Credits(parts, this.queue);
+    this.#moves = new Moves({ ...parts, sender, credits: this.#credits });
     this.#pastTimestamps = new PastTimestamps(options.faults, options.retryMicros);
     this.#refusals = new Refusals({ ...parts, sender, pastTimestamps: this.#pastTimestamps });
     this.#awaitedProofs = new AwaitedProofs(this.#submissions);
@@ -160,7 +160,7 @@ export class Session {
     if (this.#closed) return;
     this.#links.set(replica, "up");
     this.ranking.onRoundTrip(replica, roundTrip);
-    this.#permits.forget(replica);
+    this.#credits.forget(replica);
     this.#onHint(replica, coordinator, now);
     if (replica === this.coordinator || this.#sender.asksAll) this.#sender.sendTo(replica);
     this.advance(now);
@@ -176,7 +176,7 @@ export class Session {
     this.#coordination.hintChoice(replica, assigns);
     if (queue !== undefined) this.#links.onReport(replica, queue);
     this.#sender.onNotice(replica, notice);
-    this.#permits.onNotice(replica, notice, now);
+    this.#credits.onNotice(replica, notice, now);
     if (moveTo !== undefined && replica === this.coordinator) this.#moves.preferences.advised(moveTo, now);
     this.#pastTimestamps.record(replica, latest);
     this.#signer.timestamps.pass(this.#pastTimestamps.confirmed);
@@ -189,7 +189,7 @@ export class Session {
     if (this.#closed) return;
     this.#links.set(replica, "down");
     if (this.coordinator === null) this.#links.dialAll();
-    this.#permits.forget(replica);
+    this.#credits.forget(replica);
     this.advance(now);
   }
 
@@ -280,7 +280,7 @@ export class Session {
     // On full links every long request is that late. Without its latency, calls would be sent only to time out.
     if (submission.sentAt >= this.#recoveredAt || submission.bytes > SHORT_BYTES_MAX)
       this.window.onAnswered(submission, now);
-    this.#permits.onAnswered(submission, now);
+    this.#credits.onAnswered(submission, now);
     this.#moves.onAnswered(submission, now, proof?.count ?? 1);
     if (this.#submissions.isOldest(submission)) {
       this.#sender.onServed();
@@ -292,9 +292,9 @@ export class Session {
   }
 
   #signAndSend(now: Micros): void {
-    if (this.#sender.isPaused || this.#moves.isDraining) return this.#permits.want(0, now);
-    for (const submission of this.#submissions.admit(this.#signer, this.#permits, now)) {
-      // The coordinator's own permit ends the search for another gate.
+    if (this.#sender.isPaused || this.#moves.isDraining) return this.#credits.want(0, now);
+    for (const submission of this.#submissions.admit(this.#signer, this.#credits, now)) {
+      // The coordinator's own credit ends the search for another coordinator.
       if (submission.heldMicros > 0 && this.#submissions.isOldest(submission)) this.#moves.endSearch(now);
       this.#sender.sendNew(submission);
     }
@@ -316,11 +316,11 @@ export class Session {
     if (maySign) this.#moves.complete(now);
     if (maySign) this.#signAndSend(now);
     const movesAt = maySign ? this.#moves.search(now) : signs;
-    const permitsAt = this.#permits.advance(this.#moves.candidate, now);
+    const creditsAt = this.#credits.advance(this.#moves.candidate, now);
     this.#sender.advance(now);
     const linksAt = Math.min(this.#links.at, this.#links.trim(this.#onlyLink(), now));
     const callsAt = Math.min(this.queue.expireAt, this.#awaitedProofs.at, this.#sender.at);
-    const at = Math.min(movesAt, permitsAt, linksAt, callsAt);
+    const at = Math.min(movesAt, creditsAt, linksAt, callsAt);
     if (at !== Number.POSITIVE_INFINITY) this.#port.wake(at);
   }
 

@@ -114,7 +114,7 @@ export interface Agreement {
    * Called when {@link Members.executed} has grown: starts a view change into that configuration. No effect
    * in protocols without trusted subsystems.
    */
-  reconfigure(): void;
+  onReadmission(): void;
   /**
    * Moves the low watermark (dqbft.md C5). The slots up to `low` are covered by a stable checkpoint, and this
    * replica has executed them or received their state. `anchor` proves the checkpoint to other replicas.
@@ -190,13 +190,13 @@ export interface AgreementParameters {
 /**
  * The identities (keys) of the replicas' trusted subsystems (hybster.md 10.1). A configuration is one table
  * of all identities. A subsystem that lost its memory gets a new identity through an ordered command, an
- * admission, which starts the next configuration. A view's number encodes its configuration
+ * readmission, which starts the next configuration. A view's number encodes its configuration
  * (`kernel/configurations.ts`).
  */
 export interface Members {
   /** The newest configuration whose key table is known. */
   readonly configuration: Configuration;
-  /** The newest configuration whose admission this replica has executed. */
+  /** The newest configuration whose readmission this replica has executed. */
   readonly executed: Configuration;
   /** The configuration that admitted this replica's identity, or infinity if none has. */
   readonly ownSince: Configuration;

@@ -25,7 +25,7 @@ export interface Waiting {
    * restarting.
    */
   readonly held?: boolean;
-  /** Whether many clients wait for permits. Their requests arrive one by one, so they are collected for longer. */
+  /** Whether many clients wait for credits. Their requests arrive one by one, so they are collected for longer. */
   readonly isCrowd?: boolean;
 }
 

@@ -4,8 +4,8 @@ import type { SavedNodes } from "../state-tree/node-store.ts";
 import type { Claim } from "../wire/claim.ts";
 import type { Notice } from "../wire/clients/client-link.ts";
 import type { Reply } from "../wire/clients/reply.ts";
-import type { ApprovedChange } from "../wire/members/change.ts";
 import type { Handover } from "../wire/members/handover.ts";
+import type { ApprovedReconfiguration } from "../wire/members/reconfiguration.ts";
 import type { Roster } from "../wire/members/roster.ts";
 import type { Message } from "../wire/peers/messages.ts";
 import type { CounterValue } from "../wire/statement.ts";
@@ -42,7 +42,7 @@ export type Effect =
    * are durable.
    */
   | { readonly type: "answer"; readonly deliver: () => void }
-  | { readonly type: "serve-history"; readonly request: HistoryRequest }
+  | { readonly type: "serve-log"; readonly request: LogRequest }
   | { readonly type: "save-checkpoint"; readonly checkpoint: SavedCheckpoint }
   | { readonly type: "retire"; readonly watermarks: readonly Watermark[] }
   /** Gives the driver the roster's keys, so that it can verify messages of the roster's configurations. */
@@ -57,7 +57,7 @@ export type Effect =
 /** A step in a change of epoch on which the driver must act (docs/design.md#epochs). */
 export type EpochNews =
   /** A change was accepted, or the pending change is gone. */
-  | { readonly type: "change"; readonly pending: ApprovedChange | null }
+  | { readonly type: "change"; readonly pending: ApprovedReconfiguration | null }
   /** The epoch has ended, and its final state is durable here. */
   | { readonly type: "handover"; readonly handover: Handover }
   /**
@@ -114,7 +114,7 @@ export interface LogRecord {
 }
 
 /** Decided slots that a peer asks for and that are no longer in memory. */
-export interface HistoryRequest {
+export interface LogRequest {
   readonly instance: InstanceId;
   readonly to: ReplicaId;
   readonly first: SequenceNumber;
@@ -123,7 +123,7 @@ export interface HistoryRequest {
   readonly values?: boolean;
 }
 
-/** A low watermark. Slots up to `seq` may be dropped from memory, and from disk once history is too large. */
+/** A low watermark. Slots up to `seq` may be dropped from memory, and from disk once the retained log is too large. */
 export interface Watermark {
   readonly instance: InstanceId;
   readonly seq: SequenceNumber;

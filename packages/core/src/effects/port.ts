@@ -66,9 +66,9 @@ export class Port {
   }
 
   /** Asks the driver to send a peer the logged records of the slots `first` to `last`. */
-  serveHistory(to: ReplicaId, first: SequenceNumber, last: SequenceNumber, values = true): void {
+  serveLog(to: ReplicaId, first: SequenceNumber, last: SequenceNumber, values = true): void {
     this.#outbox.push({
-      type: "serve-history",
+      type: "serve-log",
       request: { instance: this.#instance, to, first, last, values },
     });
   }

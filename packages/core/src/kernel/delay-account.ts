@@ -1,7 +1,7 @@
 import type { Micros } from "./ids.ts";
 
 /** Each second without a delay forgives this many seconds of delay. */
-const FORGIVEN_SHARE = 0.15;
+const FORGIVEN_FRACTION = 0.15;
 /** The balance stays below this multiple of the limit, so that a long outage is soon forgiven. */
 const BALANCE_MAX = 1.25;
 
@@ -32,7 +32,7 @@ export class DelayAccount {
 
   /** The balance at a time after the last charge. */
   balanceAt(time: Micros): Micros {
-    return Math.max(0, this.#balance - FORGIVEN_SHARE * (time - this.#countedUntil));
+    return Math.max(0, this.#balance - FORGIVEN_FRACTION * (time - this.#countedUntil));
   }
 
   /** Takes back a delay that has turned out to have another cause. */

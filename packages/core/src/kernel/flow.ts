@@ -9,9 +9,9 @@ const STAGE_FACTOR = 4;
  * The time for which each stage lets its bytes wait. A stage allows more than the next one, so links stay full,
  * and the excess waits in the client, where it can still be refused (docs/design.md#flow-control).
  */
-export const QUEUE_MICROS: Readonly<Record<"client" | "gate" | "coordinator" | "link", Micros>> = {
+export const QUEUE_MICROS: Readonly<Record<"client" | "admission" | "coordinator" | "link", Micros>> = {
   client: TARGET_MICROS * STAGE_FACTOR,
-  gate: TARGET_MICROS * (STAGE_FACTOR - 1),
+  admission: TARGET_MICROS * (STAGE_FACTOR - 1),
   coordinator: TARGET_MICROS,
   link: TARGET_MICROS / STAGE_FACTOR,
 };
@@ -37,7 +37,7 @@ export const UNDER_WAY_MIN = 2;
 export const WINDOW_BYTES_MIN: number = UNDER_WAY_MIN * BATCH_BYTES_MIN;
 /** A shorter message or request costs a link about as much as its votes, so flow control ignores it. */
 export const BULK_BYTES_MIN = 4_096;
-/** A replica gives permits and advice to at most this many sessions. */
+/** A replica gives credits and advice to at most this many sessions. */
 export const SESSIONS_MAX = 16_384;
 
 /** The mean after one more sample. A mean of 0 has had no sample. */

@@ -63,8 +63,8 @@ const FIRST_LEVEL = {
   keptFailures: 10,
   /** A service can declare jobs. */
   jobs: 10,
-  /** Scheduled commands have a debt of their own. At level 9, a chain of them can take every turn of its account. */
-  scheduledDebts: 10,
+  /** Scheduled commands have a token bucket of their own. At level 9, a chain of them can take every turn of its account. */
+  scheduledBuckets: 10,
   /** A live query gets the agreed time without a slot. Replicas of level 9 leave it to ordered reads. */
   liveTime: 10,
 } as const;

@@ -24,7 +24,7 @@ const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
  */
 const PEAK_MICROS: Micros = 300_000_000;
 /** A leader must send at this share of the best rates that links have shown. */
-const PEAK_SHARE_MIN = 1 / 8;
+const PEAK_FRACTION_MIN = 1 / 8;
 /** The bytes of a slot with the largest request. */
 export const SLOT_BYTES = 1_048_576;
 /** Any link carries this many bytes without a notable delay. */
@@ -224,7 +224,7 @@ export class Transit {
   isTrickling(leader: ReplicaId, stalled: Micros): boolean {
     const inflow = this.isCrowded ? undefined : this.#inflows.get(leader);
     if (inflow === undefined) return false;
-    const dueRate = PEAK_SHARE_MIN * Math.max(this.#peakRate, inflow.peakRate);
+    const dueRate = PEAK_FRACTION_MIN * Math.max(this.#peakRate, inflow.peakRate);
     return (inflow.isSending && inflow.rate < dueRate) || (stalled * dueRate) / 1e6 > SLOT_BYTES;
   }
 

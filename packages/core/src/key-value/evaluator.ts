@@ -5,7 +5,6 @@ import { encodeUtf8 } from "../wire/utf8.ts";
 import type { Rights } from "./access.ts";
 import type { Interval } from "./bytes.ts";
 import type { EtcdComparison, EtcdTransaction, WithValues } from "./etcd/requests.ts";
-import type { VisitedKey } from "./history/past-keys.ts";
 import { KeyReader } from "./key-reader.ts";
 import { deleteInterval } from "./large-deletions.ts";
 import { CHOSEN_ID_BYTES } from "./lease-id.ts";
@@ -13,6 +12,7 @@ import { ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
 import { StoreRefusal } from "./refusal.ts";
 import type { Comparison, Operator, TransactionRequest } from "./requests.ts";
 import { LISTED_BYTES, type Listed } from "./results.ts";
+import type { VisitedKey } from "./revisions/past-keys.ts";
 import type { StoreDraft } from "./store-draft.ts";
 
 /** A transaction of either API. */

@@ -16,7 +16,7 @@ const ETCD_REVISIONS_BYTES = 12;
 export interface IndexEntry {
   /** Null if the key was written before the store kept revisions. */
   readonly revisions: Revisions | null;
-  /** Null if the key was written before the store kept a history. Its etcd revisions are then `revisions`. */
+  /** Null if the key was written before the store kept a revision log. Its etcd revisions are then `revisions`. */
   readonly etcdRevisions: Revisions | null;
   /** A view of the key's value, if the index has a copy. */
   readonly copy: Uint8Array | undefined;

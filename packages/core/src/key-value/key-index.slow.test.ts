@@ -24,7 +24,7 @@ function fill(store: StoreInMemory, count: number, valueBytes: number): StoreInM
   return store;
 }
 
-function withHistory(store = new StoreInMemory()): StoreInMemory {
+function withRevisions(store = new StoreInMemory()): StoreInMemory {
   store.apply(etcd());
   return store;
 }
@@ -55,7 +55,7 @@ test("the first range of a large store is answered at once, and stores nothing b
 });
 
 test("a count visits no key, and sees the transaction's own writes", () => {
-  const store = withHistory(fill(new StoreInMemory(), 12_000, 1));
+  const store = withRevisions(fill(new StoreInMemory(), 12_000, 1));
   expect(workOf(store, etcd({ ...RANGE, take: 1 }))).toBeLessThan(20);
   const put = (name: string): EtcdStep => {
     const key = encodeUtf8(name);
@@ -72,7 +72,7 @@ test("a count visits no key, and sees the transaction's own writes", () => {
 
 test("a range is refused if its bound lies above the reserved byte, among the store's own entries", () => {
   const keys = { ...ALL_KEYS, end: Uint8Array.of(0xff, 0xff) };
-  expect(() => lastOf(withHistory(), { ...RANGE, keys })).toThrow(/ACCESS_DENIED/);
+  expect(() => lastOf(withRevisions(), { ...RANGE, keys })).toThrow(/ACCESS_DENIED/);
 });
 
 test("a put searches its value and its revisions once each, and also the header", () => {
@@ -86,13 +86,13 @@ test("a put searches its value and its revisions once each, and also the header"
 });
 
 test("a list of keys reads no long value that has revisions", () => {
-  const store = fill(withHistory(), 50, 200_000);
+  const store = fill(withRevisions(), 50, 200_000);
   expect(workOf(store, own(PAGE))).toBeLessThan(100);
   expect(pageOf(store, {}).keys.length).toBe(50);
 });
 
 test("long values without revisions are listed and deleted in portions of 4 MiB, and no key is missed", () => {
-  const store = withHistory(fill(new StoreInMemory(), 50, 200_000));
+  const store = withRevisions(fill(new StoreInMemory(), 50, 200_000));
   const names = Array.from({ length: 50 }, (_, number) => nameOf(number));
   expect(pageOf(store, {})).toEqual({ keys: names.slice(0, 21), more: true });
   expect(pageOf(store, { after: "00028" })).toEqual({ keys: names.slice(29), more: false });
@@ -127,8 +127,8 @@ test.each([1, 100, 2_000].flatMap((keys) => [0, 100, 500].map((bytes) => [keys, 
       encodeRequest({ type: "revoke", lease: 1 }),
       etcd({ type: "delete", keys: ALL_KEYS, withPrevious: false }),
     ];
-    const before = fill(withHistory(new StoreInMemory("level 9")), keys, bytes);
-    const now = fill(withHistory(), keys, bytes);
+    const before = fill(withRevisions(new StoreInMemory("level 9")), keys, bytes);
+    const now = fill(withRevisions(), keys, bytes);
     const counts = operations.map((each, index) => ({
       index,
       before: workOf(before, each),

@@ -2,10 +2,10 @@ import { present } from "../kernel/invariant.ts";
 import { Writer } from "../wire/writer.ts";
 import { contains, type Interval, NO_BYTES, remainderOf } from "./bytes.ts";
 import type { WithValues } from "./etcd/requests.ts";
-import type { ChangeHistory } from "./history/change-history.ts";
-import { endOfRevision, type PastKey, rewound, undone, type VisitedKey } from "./history/past-keys.ts";
 import { DELETION_LIMITS, ETCD_LIMITS, STORE_LIMITS } from "./limits.ts";
 import { StoreRefusal } from "./refusal.ts";
+import { endOfRevision, type PastKey, rewound, undone, type VisitedKey } from "./revisions/past-keys.ts";
+import type { RevisionLog } from "./revisions/revision-log.ts";
 import type { StoreDraft } from "./store-draft.ts";
 
 /** The index is read in batches of this many keys, because a reader may stop at any key. */
@@ -18,7 +18,7 @@ const UNREAD = { revisions: { createRevision: 0, modRevision: 0, version: 0, lea
 export class KeyReader {
   readonly #draft: StoreDraft;
   #visitsLeft: number;
-  #changesLeft: number = ETCD_LIMITS.historyChangesMax + STORE_LIMITS.changesMax;
+  #changesLeft: number = ETCD_LIMITS.pastChangesMax + STORE_LIMITS.changesMax;
   /** The work at which reads of old revisions stop. */
   #workEnd: number | undefined;
 
@@ -52,9 +52,9 @@ export class KeyReader {
    */
   keysAt(interval: Interval, revision = 0, values = 0): Generator<VisitedKey> {
     if (revision === 0) return this.newestKeys(interval, values);
-    const history = present(this.#draft.history, "a history for an old revision");
-    if (revision === history.revision) return this.newestKeys(interval, values);
-    return this.#existing(this.#pastKeys(history, interval, revision, values), history);
+    const revisionLog = present(this.#draft.revisionLog, "a revision log for an old revision");
+    if (revision === revisionLog.revision) return this.newestKeys(interval, values);
+    return this.#existing(this.#pastKeys(revisionLog, interval, revision, values), revisionLog);
   }
 
   /** The first `count` of the newest keys of an interval. Otherwise as {@link keysAt}. */
@@ -79,17 +79,17 @@ export class KeyReader {
 
   /** Undoes the changes of the running operation, then the indexed changes, then the unindexed ones. */
   #pastKeys(
-    history: ChangeHistory,
+    revisionLog: RevisionLog,
     interval: Interval,
     revision: number,
     values: number,
   ): Generator<PastKey> {
-    const { chunks, uncommitted, indexedAfter } = history;
+    const { chunks, uncommitted, indexedAfter } = revisionLog;
     const { changes, visited } = chunks.unindexedAfter(revision, interval);
-    history.work.units += uncommitted.length;
+    revisionLog.work.units += uncommitted.length;
     this.#changesLeft -= visited + uncommitted.length;
     if (this.#changesLeft < 0) {
-      const limit = `one transaction may look back over ${ETCD_LIMITS.historyChangesMax} changes`;
+      const limit = `one transaction may look back over ${ETCD_LIMITS.pastChangesMax} changes`;
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: read old revisions in separate calls`);
     }
     const own = uncommitted.filter(({ key }) => contains(interval, key));
@@ -99,7 +99,7 @@ export class KeyReader {
   }
 
   /** Leaves the absent keys out. They count as visits, and the work is limited too. */
-  *#existing(keys: Iterable<PastKey>, { work }: ChangeHistory): Generator<VisitedKey> {
+  *#existing(keys: Iterable<PastKey>, { work }: RevisionLog): Generator<VisitedKey> {
     this.#workEnd ??= work.units + ETCD_LIMITS.pageWorkMax;
     for (const past of keys) {
       if (past.revisions !== null) yield past;

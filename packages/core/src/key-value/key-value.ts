@@ -183,9 +183,9 @@ function repeatLater(error: unknown, entries: Entries, invocation: Invocation): 
   const size = invocation.stateSize?.();
   const isSmall = size !== undefined && size.countedBytes <= smallStateBytes;
   if (error.remaining <= (isSmall ? smallQueueFromKeys : queueFromKeys)) throw error;
-  const { history } = new StoreDraft(entries, 0, invocation);
-  if (history === null) throw error;
-  return encodeEtcdResult({ revision: history.revision, answer: { type: "deleting" } });
+  const { revisionLog } = new StoreDraft(entries, 0, invocation);
+  if (revisionLog === null) throw error;
+  return encodeEtcdResult({ revision: revisionLog.revision, answer: { type: "deleting" } });
 }
 
 function decodeAnyRequest(operation: Uint8Array) {

@@ -1,6 +1,6 @@
 import { joinBytes } from "../kernel/bytes.ts";
-import { isWithinShare } from "../kernel/fair-share.ts";
 import type { Digest } from "../kernel/ids.ts";
+import { isWithinQuota } from "../kernel/quotas.ts";
 import { isUser, USER_WEIGHT } from "../wire/clients/accounts.ts";
 import { accountOf } from "../wire/clients/user-id.ts";
 import { toHex } from "../wire/hex.ts";
@@ -240,7 +240,7 @@ export class Leases {
 
   /** The counts include the new lease. */
   #checkRoom(owner: Digest, own: number, total: number): void {
-    if (isWithinShare(own, total, 2 * LEASE_LIMITS.perClientMax)) return;
+    if (isWithinQuota(own, total, 2 * LEASE_LIMITS.perClientMax)) return;
     const limit = isUser(owner)
       ? "this user or its organisation has used up its share of the leases"
       : `this client has used up its share of the leases, with ${own - 1} of them`;

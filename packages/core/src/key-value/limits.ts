@@ -60,7 +60,7 @@ export const DELETION_LIMITS = {
   stepBytes: 4_194_304,
   /** A round begins no further step after this many units of work. */
   roundWork: 60_000,
-  /** The same while the store with its history has at most `smallStateBytes`. */
+  /** The same while the store with its revision log has at most `smallStateBytes`. */
   smallRoundWork: 240_000,
   /** 256 MiB. In a larger store most keys need a read from the disk, so that a round would take too long. */
   smallStateBytes: 268_435_456,
@@ -86,5 +86,5 @@ export const ETCD_LIMITS = {
   /** A page of an old revision or of changes ends after this many units of work. */
   pageWorkMax: 40_000,
   /** The most changes that one transaction undoes without the index of versions. */
-  historyChangesMax: 100_000,
+  pastChangesMax: 100_000,
 } as const;

@@ -262,7 +262,7 @@ function act(
 test.each(STAGES)(
   "results and events equal those of a plain map, with transactions, leases, and keys from before the revisions (%s)",
   async (stage) => {
-    const history = fc.property(
+    const revisionLog = fc.property(
       fc.array(key, { maxLength: 4 }),
       fc.array(action, { maxLength: 40, size: "max" }),
       (older, actions) => {
@@ -286,7 +286,7 @@ test.each(STAGES)(
         expect(store.service.state.size).toBe(model.keys.size);
       },
     );
-    await fc.assert(history, { numRuns: 80 });
+    await fc.assert(revisionLog, { numRuns: 80 });
   },
 );
 
@@ -309,9 +309,9 @@ function copiesOf({ events }: Model): Map<string, Stored>[] {
 }
 
 test.each(STAGES)(
-  "a history changes no result or event, counts one revision for each operation, and shows every old revision (%s)",
+  "a revision log changes no result or event, counts one revision for each operation, and shows every old revision (%s)",
   async (stage) => {
-    const history = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
+    const revisionLog = fc.property(fc.array(action, { maxLength: 40, size: "max" }), (actions) => {
       const store = new StoreInMemory(stage);
       const model = new Model();
       store.apply(etcdOperation());
@@ -334,6 +334,6 @@ test.each(STAGES)(
         expect(decodeEtcdResult(store.query(read))).toEqual(expected);
       }
     });
-    await fc.assert(history, { numRuns: 40 });
+    await fc.assert(revisionLog, { numRuns: 40 });
   },
 );

@@ -18,7 +18,7 @@ export const RecordKind = {
   Deletion: 6,
   ChosenLeaseId: 12,
   Import: 13,
-  HistoryChunk: 16,
+  RevisionChunk: 16,
   ListedLeasesNode: 17,
   VersionNode: 24,
   ChunkDirectory: 25,

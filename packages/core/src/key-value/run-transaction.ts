@@ -5,7 +5,6 @@ import { decodeUtf8, encodeUtf8, isUtf8 } from "../wire/utf8.ts";
 import type { Rights } from "./access.ts";
 import { type Interval, intervalOf, remainderOf } from "./bytes.ts";
 import { checkTransaction, Evaluator } from "./evaluator.ts";
-import type { VisitedKey } from "./history/past-keys.ts";
 import type { Batch } from "./key-index.ts";
 import { STORE_LIMITS } from "./limits.ts";
 import { StoreRefusal } from "./refusal.ts";
@@ -18,6 +17,7 @@ import {
   type TransactionRequest,
 } from "./requests.ts";
 import type { StepResult, StoreResult } from "./results.ts";
+import type { VisitedKey } from "./revisions/past-keys.ts";
 import type { StoreDraft } from "./store-draft.ts";
 
 /**

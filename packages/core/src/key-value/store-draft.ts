@@ -6,7 +6,6 @@ import { VALUE_BYTES_MAX } from "../service/storage/entries.ts";
 import { WORK } from "../service/values/work.ts";
 import type { Entries, TreeView } from "../state-tree/state-tree.ts";
 import { type Interval, NO_BYTES, remainderOf } from "./bytes.ts";
-import { ChangeHistory } from "./history/change-history.ts";
 import { type Batch, type KeyIndex, TreeIndex } from "./key-index.ts";
 import {
   type Found,
@@ -31,6 +30,7 @@ import {
 import { PendingWrites, RecordKind } from "./pending-writes.ts";
 import { ownRequestRefusal, StoreRefusal } from "./refusal.ts";
 import { EventType, encodeChange, type Stored } from "./results.ts";
+import { RevisionLog } from "./revisions/revision-log.ts";
 import { mapsAt, readHeader, writeHeader } from "./store-header.ts";
 
 type DraftContext = Pick<Invocation, "restoreMark" | "work" | "isBundled" | "requestStep">;
@@ -67,7 +67,7 @@ export class StoreDraft {
   /** The revision before this operation's changes; 0 while the store keeps none. */
   #baseRevision: number;
   #movedTo: Uint8Array | null;
-  #history: ChangeHistory | null;
+  #revisionLog: RevisionLog | null;
   /** Whether the header must be written even if the operation emits no event. */
   #hasNewHeader = false;
 
@@ -92,7 +92,7 @@ export class StoreDraft {
     this.#awaited = header.deletion;
     this.#expectedChanges = expectedChanges + (header.deletion?.remaining ?? 0);
     this.#movedTo = header.movedTo;
-    this.#history = header.history;
+    this.#revisionLog = header.revisionLog;
   }
 
   /** The store's revision after the operation; 0 while the store keeps none. */
@@ -137,8 +137,8 @@ export class StoreDraft {
   }
 
   /** Null until the first request of etcd's API. */
-  get history(): ChangeHistory | null {
-    return this.#history;
+  get revisionLog(): RevisionLog | null {
+    return this.#revisionLog;
   }
 
   /** Called when the result exceeds the usual limit. Throws if the reply has other results too. */
@@ -162,9 +162,9 @@ export class StoreDraft {
     throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: ${advice}`);
   }
 
-  /** Turns on the history before the operation's first change. The index must be complete. */
-  keepHistory(): void {
-    this.#history ??= ChangeHistory.begin(this.#writes, mapsAt(this.#movedTo), this.#baseRevision);
+  /** Turns on the revision log before the operation's first change. The index must be complete. */
+  keepRevisionLog(): void {
+    this.#revisionLog ??= RevisionLog.begin(this.#writes, mapsAt(this.#movedTo), this.#baseRevision);
     this.#hasNewHeader = true;
   }
 
@@ -173,21 +173,21 @@ export class StoreDraft {
    * expected number of changes.
    */
   beginRevision(): void {
-    present(this.#history, "a history for several revisions").endRevision();
+    present(this.#revisionLog, "a revision log for several revisions").endRevision();
     this.#baseRevision += this.#changes;
     this.#changes = 0;
   }
 
-  /** Forbids reads of the history below an etcd revision. */
+  /** Forbids reads of the revision log below an etcd revision. */
   compact(revision: number): void {
-    present(this.#history, "a history to compact").compact(revision);
+    present(this.#revisionLog, "a revision log to compact").compact(revision);
     this.#hasNewHeader = true;
   }
 
-  /** Trims the history and commits, on a draft without changes. Returns whether there was work. */
-  trimHistory(retention: Retention): boolean {
-    if (this.#history?.needsTrim(retention) !== true) return false;
-    this.#history.trim(retention);
+  /** Trims the revision log and commits, on a draft without changes. Returns whether there was work. */
+  trimRevisionLog(retention: Retention): boolean {
+    if (this.#revisionLog?.needsTrim(retention) !== true) return false;
+    this.#revisionLog.trim(retention);
     this.#hasNewHeader = true;
     this.commit({ emit: () => undefined });
     return true;
@@ -195,7 +195,7 @@ export class StoreDraft {
 
   /** Moves the next entries that feature level 9 has stored in nodes, and commits, on a draft without changes. */
   moveRecords(): void {
-    const versions = this.#history?.chunks.indexRecords ?? this.#writes;
+    const versions = this.#revisionLog?.chunks.indexRecords ?? this.#writes;
     this.#movedTo = moveEntries((kind) => (kind === RecordKind.Version ? versions : this.#writes));
     this.#hasNewHeader = true;
     this.commit({ emit: () => undefined });
@@ -218,7 +218,7 @@ export class StoreDraft {
     const deletion = present(this.#awaited, "a deletion for each step");
     this.#awaited = null;
     this.#writes.set(DELETION_KEY, undefined);
-    this.#history?.continueRevision();
+    this.#revisionLog?.continueRevision();
     return deletion;
   }
 
@@ -373,7 +373,13 @@ export class StoreDraft {
       const revision = this.revision - (deletion?.remaining ?? 0);
       const { scanPosition } = this.#index;
       const movedTo = this.#movedTo;
-      writeHeader(this.#writes, { revision, deletion, scanPosition, history: this.#history, movedTo });
+      writeHeader(this.#writes, {
+        revision,
+        deletion,
+        scanPosition,
+        revisionLog: this.#revisionLog,
+        movedTo,
+      });
     }
     this.#writes.commit();
   }
@@ -394,8 +400,8 @@ export class StoreDraft {
       throw new StoreRefusal("LIMIT_EXCEEDED", `${limit}: delete a larger range in parts, with a limit`);
     }
     if (this.#baseRevision === 0) return;
-    const history = this.#history;
-    history?.record(
+    const revisionLog = this.#revisionLog;
+    revisionLog?.record(
       this.#baseRevision + this.#changes,
       key,
       before && { value: before.value, revisions: before.etcdRevisions },
@@ -403,7 +409,7 @@ export class StoreDraft {
     );
     if (stored !== null) {
       const { lease } = stored.revisions;
-      let etcdRevisions = history && revisionsAfter(before?.etcdRevisions, history.revision, lease);
+      let etcdRevisions = revisionLog && revisionsAfter(before?.etcdRevisions, revisionLog.revision, lease);
       if (lease >= CHOSEN_BASE)
         etcdRevisions &&= { ...etcdRevisions, chosenLease: this.leases.get(lease).chosen };
       this.#index.set(key, stored.value, stored.revisions, etcdRevisions);

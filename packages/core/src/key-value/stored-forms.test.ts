@@ -13,7 +13,7 @@ import { encodeRequest } from "./requests.ts";
 const ALL = intervalOfPrefix(NO_BYTES);
 
 /**
- * In `keys`, "plain" was put before the store kept revisions, and "counted" before it kept a history. The
+ * In `keys`, "plain" was put before the store kept revisions, and "counted" before it kept a revision log. The
  * revisions 4 to 8 have put "a", put "a" and "long", put "gone", deleted "gone", and put "leased" with lease 1.
  * In `ended-lease`, the revision 19 has ended a lease with 17 large values.
  */
@@ -48,7 +48,7 @@ function shortValuesAt(store: StoreInMemory, revision: number): string {
     .join(" ");
 }
 
-test("keys without stored revisions have those from before the history, and keep their creation when put again", () => {
+test("keys without stored revisions have those from before the revision log, and keep their creation when put again", () => {
   const store = open("keys");
   const revisionsOf = (name: string) =>
     entriesAt(store, 0).find(({ key }) => decodeUtf8(key) === name)?.revisions;

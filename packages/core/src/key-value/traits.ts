@@ -3,7 +3,7 @@ import { OperationKind } from "../service/interface/operation.ts";
 import type { Service } from "../service/interface/service.ts";
 import type {
   CommandSteps,
-  KeptHistory,
+  KeptRevisions,
   ReadRevisions,
   ServiceTraits,
 } from "../service/interface/service-traits.ts";
@@ -73,7 +73,7 @@ export function storeTraits(service: Service): Partial<ServiceTraits> {
     isData: (key) => key[0] !== RESERVED,
     // A read emits an event when it makes the store keep revisions.
     countsLoneEvents: false,
-    historyIn: (entries) => historyOf(new StoreDraft(entries, 0, {})),
+    revisionsIn: (entries) => revisionLogOf(new StoreDraft(entries, 0, {})),
     oldRecordsIn(entries) {
       if (entries.sorted?.() === undefined || entries.tree?.generation() === movedGeneration) return null;
       const draft = new StoreDraft(entries, 0, {});
@@ -88,14 +88,14 @@ export function storeTraits(service: Service): Partial<ServiceTraits> {
   };
 }
 
-function historyOf(draft: StoreDraft): KeptHistory | null {
-  const { history } = draft;
+function revisionLogOf(draft: StoreDraft): KeptRevisions | null {
+  const { revisionLog } = draft;
   return (
-    history && {
-      storedBytes: history.chunks.storedBytes,
-      countedBytes: history.countedBytes,
-      needsTrim: (retention) => history.needsTrim(retention),
-      trim: (retention) => draft.trimHistory(retention),
+    revisionLog && {
+      storedBytes: revisionLog.chunks.storedBytes,
+      countedBytes: revisionLog.countedBytes,
+      needsTrim: (retention) => revisionLog.needsTrim(retention),
+      trim: (retention) => draft.trimRevisionLog(retention),
     }
   );
 }
@@ -155,7 +155,7 @@ function storeRevisions(state: PagedMap): ReadRevisions {
     now(restoreMark) {
       if (state.entries?.tree === undefined) return { revisions: [0, 0], hasAllEvents: false };
       const draft = new StoreDraft(state.entries, 0, { restoreMark });
-      const revisions = [draft.revision, draft.history?.revision ?? 0];
+      const revisions = [draft.revision, draft.revisionLog?.revision ?? 0];
       return { revisions, hasAllEvents: draft.revision > 0 && draft.deletion === null };
     },
     erase(query, result) {

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { Micros } from "../kernel/ids.ts";
 import type { LinkScheduler } from "./link-scheduler.ts";
 import { ScheduledLinks } from "./scheduled-links.ts";
-import { Lane, type Traffic, trafficOfHistory } from "./traffic.ts";
+import { Lane, type Traffic, trafficOfLog } from "./traffic.ts";
 
 const BULK: Traffic = { lane: Lane.Bulk, instance: 0, isSmall: false, names: [], duplicateOf: null };
 const BACKGROUND: Traffic = { ...BULK, lane: Lane.Background };
@@ -173,7 +173,7 @@ test("background traffic fills an idle uplink, and its senders share a quarter o
 
 test("an answer is dropped while the same one is queued or unacknowledged, and sent afterwards", () => {
   const link = new Uplink(20, 1).addPeer();
-  const answer = (name: string): boolean => link.push(name, 5_000, trafficOfHistory(0, 1, 7));
+  const answer = (name: string): boolean => link.push(name, 5_000, trafficOfLog(0, 1, 7));
   answer("first");
   answer("queued");
   expect(released(link)).toMatchObject([{ item: "first" }]);

@@ -2,7 +2,7 @@ import { addCount } from "../kernel/counts.ts";
 import { QUEUE_MICROS, RATE_MICROS, RateMeter, STALE_MICROS } from "../kernel/flow.ts";
 import type { InstanceId, Micros } from "../kernel/ids.ts";
 import type { LinkState } from "../kernel/peer-links.ts";
-import type { BackgroundShare } from "./background-share.ts";
+import type { BackgroundQuota } from "./background-quota.ts";
 import { LinkWindow } from "./link-window.ts";
 import { Lane, type Traffic } from "./traffic.ts";
 import type { WindowCeiling } from "./window-ceiling.ts";
@@ -147,7 +147,7 @@ export interface LinkHost {
   readonly now: () => Micros;
   /** Whether the replica's processor is so busy that it delays messages. */
   readonly isBusy: () => boolean;
-  readonly background: BackgroundShare;
+  readonly background: BackgroundQuota;
   readonly ceiling: WindowCeiling;
   readonly linkCount: number;
 }

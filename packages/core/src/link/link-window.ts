@@ -32,7 +32,7 @@ class StartUp {
 }
 
 /** Sent bytes may wait for this share of the rest of the round trip, beyond the link's target. */
-const ROUND_TRIP_SHARE = 0.25;
+const ROUND_TRIP_FRACTION = 0.25;
 const CHUNK_BYTES_MAX = 1_048_576;
 /**
  * The first windows of all links are sent before the uplink's rate is known. Beyond this many links their sum
@@ -147,7 +147,7 @@ export class LinkWindow {
     const queued = oneWay - this.#leastOneWay;
     // A smaller window would not shorten the wait for a busy processor.
     const allowed = isBusy ? QUEUE_MICROS.coordinator : QUEUE_MICROS.link;
-    const factor = 1 + (ROUND_TRIP_SHARE * (roundTrip - queued) + allowed - queued) / roundTrip;
+    const factor = 1 + (ROUND_TRIP_FRACTION * (roundTrip - queued) + allowed - queued) / roundTrip;
     // A link without a queue may be far from full, however long its round trip is.
     const isEmpty = queued < BASE_TOLERANCE_MICROS;
     const growth = isEmpty ? GROWTH_MAX : Math.min(factor, GROWTH_MAX);

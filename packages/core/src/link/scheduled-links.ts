@@ -1,6 +1,6 @@
 import type { Micros, ReplicaId } from "../kernel/ids.ts";
 import { type LinkState, type PeerLinks, UNMEASURED_LINKS } from "../kernel/peer-links.ts";
-import { BackgroundShare } from "./background-share.ts";
+import { BackgroundQuota } from "./background-quota.ts";
 import { type LinkHost, LinkScheduler } from "./link-scheduler.ts";
 import { WindowCeiling } from "./window-ceiling.ts";
 
@@ -8,7 +8,7 @@ import { WindowCeiling } from "./window-ceiling.ts";
 export class ScheduledLinks<Item> implements PeerLinks, LinkHost {
   readonly now: () => Micros;
   readonly isBusy: () => boolean;
-  readonly background: BackgroundShare = new BackgroundShare(this);
+  readonly background: BackgroundQuota = new BackgroundQuota(this);
   readonly ceiling: WindowCeiling = new WindowCeiling(this);
   readonly #schedulers = new Map<ReplicaId, LinkScheduler<Item>>();
   /** The bytes of bulk that arrived on each peer's closed connections. */

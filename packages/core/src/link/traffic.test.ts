@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { Body } from "../wire/peers/catch-up.ts";
 import { MessageKind, NOTHING, Proposal } from "../wire/peers/messages.ts";
 import { Value } from "../wire/value.ts";
-import { Lane, trafficOf, trafficOfHistory } from "./traffic.ts";
+import { Lane, trafficOf, trafficOfLog } from "./traffic.ts";
 
 const valueOfSize = (bytes: number): Value => Value.of(new Uint8Array(bytes), () => "d".repeat(32));
 
@@ -53,7 +53,7 @@ test("each answer with a proposal's value is its duplicate, unless its view or i
   const answers = [
     trafficOf(0, prepare(9_000), 9_200, false),
     trafficOf(0, new Body({ value: valueOfSize(9_000) }), 9_200, false),
-    trafficOfHistory(0, MessageKind.Prepare, 7),
+    trafficOfLog(0, MessageKind.Prepare, 7),
     trafficOf(0, prepare(9_000, 1), 9_200, false),
     trafficOf(1, prepare(9_000), 9_200, false),
   ];

@@ -85,7 +85,7 @@ function laneTrafficOf(
 }
 
 /** Classifies a record of the log that is served to a peer. */
-export function trafficOfHistory(instance: InstanceId, kind: MessageKind, seq: SequenceNumber): Traffic {
+export function trafficOfLog(instance: InstanceId, kind: MessageKind, seq: SequenceNumber): Traffic {
   const name = slotName(instance, kind, seq);
   return { lane: Lane.Background, instance, isSmall: false, names: [name], duplicateOf: name };
 }

@@ -11,7 +11,7 @@ import {
 } from "./log-format.ts";
 import { isMessage, type LogIndex } from "./log-index.ts";
 
-/** The number of segments whose tables stay in memory after history was read from them. */
+/** The number of segments whose tables stay in memory after the retained log was read from them. */
 const CACHED_SEGMENTS = 16;
 
 /** The entries of a segment, as far as they have been read. */
@@ -35,7 +35,7 @@ export interface LogReaderOptions extends SaltedDevice {
  * except in {@link range}.
  */
 export class LogReader {
-  /** The present limit, which `WriteAheadLog.limitHistory` changes. */
+  /** The present limit, which `WriteAheadLog.limitRetained` changes. */
   historyBytesMax: number;
   readonly #log: LogReaderOptions;
   readonly #index: LogIndex;
@@ -48,15 +48,15 @@ export class LogReader {
   }
 
   /**
-   * The offset in the log from which retired records are *history*, which is kept for peers that are behind.
+   * The offset in the log from which retired records are the *retained log*, which is kept for peers that are behind.
    */
-  get historyStart(): number {
+  get retainedStart(): number {
     const { segments, end, epochStart, liveBytes } = this.#index;
     return Math.max(segments[0]?.name ?? 0, epochStart, end - liveBytes - this.historyBytesMax);
   }
 
-  get historyBytes(): number {
-    return Math.max(0, this.#index.end - this.#index.liveBytes - this.historyStart);
+  get retainedBytes(): number {
+    return Math.max(0, this.#index.end - this.#index.liveBytes - this.retainedStart);
   }
 
   /**
@@ -72,7 +72,7 @@ export class LogReader {
   }
 
   /**
-   * The records of one instance and kind, live or history, from `first` to `last` inclusive. Returns as many
+   * The records of one instance and kind, live or retained, from `first` to `last` inclusive. Returns as many
    * as fit in `bytesMax`, but at least one if there is one. Records of slots that cannot be read are left
    * out: a peer gets them from another replica, or fetches the state.
    */
@@ -105,10 +105,10 @@ export class LogReader {
     const newest = new Map<SequenceNumber, Entry>();
     const isAskedFor = ({ instance, kind, seq }: Entry): boolean =>
       instance === lane.instance && kind === lane.kind && seq >= first && seq <= last;
-    const { historyStart } = this;
+    const { retainedStart } = this;
     for (const segment of this.#segmentsWithHistory({ ...lane, seq: first }, last)) {
       for (const entry of this.tableOf(segment, this.#log.unreadable))
-        if (isAskedFor(entry) && segment + entry.offset >= historyStart) newest.set(entry.seq, entry);
+        if (isAskedFor(entry) && segment + entry.offset >= retainedStart) newest.set(entry.seq, entry);
     }
     for (const entry of this.#index.lane(lane)) if (isAskedFor(entry)) newest.set(entry.seq, entry);
     return [...newest.values()].sort(compareKeys);
@@ -144,10 +144,10 @@ export class LogReader {
   #segmentsWithHistory(first: LogKey, last: SequenceNumber): number[] {
     if (!this.#index.isRetired(first)) return [];
     const { segments, end } = this.#index;
-    const { historyStart } = this;
+    const { retainedStart } = this;
     const overlapping = segments.filter(({ spans }, at) => {
       const span = spans.get(first.instance);
-      const hasHistory = (segments[at + 1]?.name ?? end) > historyStart;
+      const hasHistory = (segments[at + 1]?.name ?? end) > retainedStart;
       return hasHistory && span !== undefined && span.first <= last && span.last >= first.seq;
     });
     return overlapping.map(({ name }) => name);

@@ -31,8 +31,8 @@ export function recoverLog(log: SaltedDevice, keptKinds: readonly number[]): Log
   for (const [at, name] of names.entries()) {
     const next = names[at + 1];
     if (next === undefined) replay(name, newest);
-    else if (name >= replayFrom) replay(name, sealedGroupsOf(log, name, next));
-    // Older segments are only history. One whose spans cannot be read is not served.
+    else if (name >= replayFrom) replay(name, closedGroupsOf(log, name, next));
+    // Older segments belong only to the retained log. One whose spans cannot be read is not served.
     else index.segments.push({ name, spans: spansBefore(log, next) });
   }
   return index;
@@ -61,7 +61,7 @@ function finishedSegments(log: SaltedDevice): { readonly names: number[]; readon
   if (unfinished === undefined || unfinished === 0) return { names, newest };
   const last = names.at(-1);
   if (last === undefined) throw damaged("its older segments are missing");
-  return { names, newest: sealedGroupsOf(log, last, unfinished) };
+  return { names, newest: closedGroupsOf(log, last, unfinished) };
 }
 
 function oldestLiveSegment(log: SaltedDevice, names: readonly number[]): number {
@@ -85,7 +85,7 @@ function wholeGroupsOf(log: SaltedDevice, segment: number | undefined): Group[] 
 }
 
 /** The groups of a segment that must reach up to the segment `next`. */
-function sealedGroupsOf(log: SaltedDevice, segment: number, next: number): Group[] {
+function closedGroupsOf(log: SaltedDevice, segment: number, next: number): Group[] {
   const groups = [...groupsFrom(log, { segment, offset: 0 })];
   const end = groups.at(-1)?.end ?? 0;
   if (segment + end !== next) throw damaged(`its segment ${segment} cannot be read from byte ${end} on`);

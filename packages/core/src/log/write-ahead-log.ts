@@ -104,16 +104,16 @@ export class WriteAheadLog {
     if (isUrgent) this.#urgentPosition = this.#position;
   }
 
-  /** Turns the records up to the watermarks into history. The checkpoint that covers them must be durable. */
+  /** Turns the records up to the watermarks into the retained log. The checkpoint that covers them must be durable. */
   retire(watermarks: readonly Watermark[]): void {
     const value = writeWatermarks(new Writer(), watermarks).finish();
     this.append({ instance: 0, kind: RecordKind.Retirement, seq: 0 }, value, false);
   }
 
   /** Sets the space that retired records may take, and deletes the segments beyond it. */
-  limitHistory(bytesMax: number): void {
+  limitRetained(bytesMax: number): void {
     this.reader.historyBytesMax = bytesMax;
-    this.#removeSegmentsBefore(Math.min(this.#index.replayFrom, this.reader.historyStart));
+    this.#removeSegmentsBefore(Math.min(this.#index.replayFrom, this.reader.retainedStart));
   }
 
   /** Drops all earlier records and watermarks. */
@@ -150,7 +150,7 @@ export class WriteAheadLog {
   }
 
   /**
-   * Copies all live records into a new segment, so that the older segments are only history. No write may be
+   * Copies all live records into a new segment, so that the older segments belong only to the retained log. No write may be
    * under way.
    */
   rewrite(): void {
@@ -174,7 +174,7 @@ export class WriteAheadLog {
       if (opening !== null) index.segments.push({ name: segment, spans: new Map() });
       this.#apply(segment, group, records);
       if (opening !== null)
-        this.#removeSegmentsBefore(Math.min(opening.replayFrom, this.reader.historyStart));
+        this.#removeSegmentsBefore(Math.min(opening.replayFrom, this.reader.retainedStart));
       this.#pendingBytes -= bytes;
       this.#isWriting = false;
       this.#options.durable();

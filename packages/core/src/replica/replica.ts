@@ -14,13 +14,13 @@ import { ClockAnswer } from "../wire/peers/batch-reading.ts";
 import type { AssignRequest, Message } from "../wire/peers/messages.ts";
 import { Milestones } from "../wire/peers/milestones.ts";
 import { attachmentsOf, type ReplicaAttachments } from "./attachments/replica-attachments.ts";
-import { MemoryCheck } from "./base/memory-check.ts";
+import { RollbackDetection } from "./base/rollback-detection.ts";
 import { STATUS_TIMER } from "./base/root-timers.ts";
 import { CheckpointWork } from "./checkpoints/checkpoint-work.ts";
 import { Checkpointer, type RestoredCheckpoint } from "./checkpoints/checkpointer.ts";
 import { ClockReader } from "./clock/clock-reader.ts";
 import { Epochs } from "./epochs/epochs.ts";
-import { Readmission } from "./epochs/readmission.ts";
+import { ReadmissionRequester } from "./epochs/readmission.ts";
 import { EntryStep } from "./execution/entry-step.ts";
 import { createExecutionState, type ExecutionState } from "./execution/execution-state.ts";
 import { BatchSource } from "./intake/batch-source.ts";
@@ -57,7 +57,7 @@ export class Replica {
   /** Makes and sends the notices for clients. */
   readonly notices: ClientNotices;
   readonly attachments: ReplicaAttachments;
-  readonly gate: RequestHandler["gate"];
+  readonly admissionControl: RequestHandler["admissionControl"];
   /** The scheduled commands, which the trial of an upgrade reads. */
   readonly time: Pick<ExecutionState["time"], "pendingCommands">;
   readonly #parts: ReplicaParts;
@@ -73,8 +73,9 @@ export class Replica {
       replies: repliesOf(options, options.parameters),
       push: (effect) => options.outbox.push(effect),
     });
-    const memory = options.memory === undefined ? null : new MemoryCheck(options, options.memory);
-    const context = contextOf(options, state, new EffectFilter(options.outbox, memory, upcalls));
+    const rollbackDetection =
+      options.memory === undefined ? null : new RollbackDetection(options, options.memory);
+    const context = contextOf(options, state, new EffectFilter(options.outbox, rollbackDetection, upcalls));
     const { self, faults, parameters, ordering, links } = context;
     const nodes = options.outbox.nodes ?? new MemoryNodes();
 
@@ -104,7 +105,7 @@ export class Replica {
     const status = new StatusExchange(context, { orderer, silence, checkpointer });
     const reads = new ReadRouter(context, state, { orderer, checkpointer, status, ticks: batches.timed });
     const epochs = new Epochs(context, state, { checkpointer, handler, proofs });
-    const readmission = new Readmission(context, state);
+    const readmission = new ReadmissionRequester(context, state);
     const balancer =
       links !== undefined && orderer.routing.partitioned
         ? new ClientBalancer(context, { links, orderer, silence, status, notices, handler })
@@ -116,7 +117,7 @@ export class Replica {
     this.#parts = {
       context,
       state,
-      memory,
+      rollbackDetection,
       orderer,
       proofs,
       checkpointer,
@@ -136,7 +137,7 @@ export class Replica {
     upcalls.connect(this.#parts);
     this.reads = reads;
     this.notices = notices;
-    this.gate = handler.gate;
+    this.admissionControl = handler.admissionControl;
     this.time = state.time;
     this.attachments = attachmentsOf(state, reads.served, clock);
   }
@@ -162,7 +163,7 @@ export class Replica {
 
   /** Handles an authenticated message. Invalid client signatures in it are marked on the requests. */
   receive(from: ReplicaId, instance: InstanceId, message: Message): void {
-    const { context, state, memory, orderer, checkpointer, status, epochs, pump } = this.#parts;
+    const { context, state, rollbackDetection, orderer, checkpointer, status, epochs, pump } = this.#parts;
     if (!status.allows(from, message)) return context.port.report(from, Misbehaviour.TooManyPulls);
     if (instance !== ROOT) {
       const isMember = from < context.faults.n;
@@ -170,7 +171,7 @@ export class Replica {
       return;
     }
     if (epochs.receive(from, message) || checkpointer.receive(from, message)) return pump.run();
-    if (message instanceof Milestones) return memory?.onMilestones(from, message);
+    if (message instanceof Milestones) return rollbackDetection?.onMilestones(from, message);
     dispatchRoot(from, message, this.#parts);
     if (!enablesNothingElse(message) || state.epoch.hasEnded) pump.run();
   }
@@ -241,18 +242,18 @@ export class Replica {
 
   /** Start-up step 2: replays one log record, which was checked like a peer's message. */
   recover(record: LogRecord): void {
-    const { state, memory, checkpointer } = this.#parts;
+    const { state, rollbackDetection, checkpointer } = this.#parts;
     if (record.message instanceof Anchor) checkpointer.recover(record.message);
     else if (record.message instanceof Roster) state.members.recover(record.message);
-    else if (record.message instanceof Milestones) memory?.recover(record.message);
+    else if (record.message instanceof Milestones) rollbackDetection?.recover(record.message);
     else if (!(record.message instanceof HandoverShare)) this.#recovered.push(record);
   }
 
   /** Start-up step 3: begins to take part in the protocol. */
   start(): void {
-    const { context, state, memory, orderer, checkpointer, status, pump } = this.#parts;
+    const { context, state, rollbackDetection, orderer, checkpointer, status, pump } = this.#parts;
     state.background()?.checkProgram();
-    memory?.start();
+    rollbackDetection?.start();
     state.members.start();
     context.history?.onStart(this.assigns);
     const saved = checkpointer.start();
@@ -264,9 +265,9 @@ export class Replica {
 
   /** Broadcasts this replica's progress: in every status period, and when a peer reconnects. */
   announce(): void {
-    const { memory, status, epochs } = this.#parts;
+    const { rollbackDetection, status, epochs } = this.#parts;
     status.announce();
-    memory?.announce();
+    rollbackDetection?.announce();
     epochs.announce();
   }
 
@@ -294,7 +295,7 @@ export class Replica {
   }
 
   status(): ReplicaStatus {
-    const { state, memory, orderer, checkpointer, handler, clock, status, epochs } = this.#parts;
+    const { state, rollbackDetection, orderer, checkpointer, handler, clock, status, epochs } = this.#parts;
     return {
       executed: orderer.executed,
       ...statusOfState(state),
@@ -302,7 +303,7 @@ export class Replica {
       checkpoint: checkpointer.checkpoint,
       cache: checkpointer.cache,
       queuedBytes: handler.queuedBytes,
-      lag: memory?.withholds === true ? null : status.lag,
+      lag: rollbackDetection?.withholds === true ? null : status.lag,
       isCurrent: this.reads.served.isCurrent,
       peers: status.peers,
       transfer: checkpointer.transfer,
@@ -316,12 +317,12 @@ export class Replica {
 
   /** Begins a status period. */
   #renew(): void {
-    const { context, memory, status, handler, proofs, notices, balancer, batches } = this.#parts;
+    const { context, rollbackDetection, status, handler, proofs, notices, balancer, batches } = this.#parts;
     const { checkpointer, readmission, epochs, clock } = this.#parts;
     context.transit?.survey();
     for (const part of [status, handler, proofs.comparison, notices, balancer, batches]) part?.renew();
     checkpointer.onTimer(STATUS_TIMER);
-    for (const part of [readmission, epochs, clock, memory]) part?.renew();
+    for (const part of [readmission, epochs, clock, rollbackDetection]) part?.renew();
     this.announce();
     context.port.setTimer(STATUS_TIMER, context.parameters.statusPeriod);
   }

@@ -15,7 +15,7 @@ export interface Framed {
 /** All slabs have this size, so that frames of one size can take over the slabs that another size has left. */
 const SLAB_BYTES = 65_536;
 /** Free frames, and free slabs, are each kept up to this share of those in use, so that a steady load moves nothing. */
-export const FREE_SHARE: number = 1 / 16;
+export const FREE_FRACTION: number = 1 / 16;
 /** A small state keeps this many free slabs beside that share. */
 const FREE_SLABS = 16;
 /** The most pages of one size that are moved between two commands, which takes a fraction of a millisecond. */
@@ -44,7 +44,7 @@ export class Slabs {
   giveBack(slab: Uint8Array): void {
     this.#usedCount -= 1;
     this.#free.push(slab);
-    while (this.#free.length > FREE_SLABS + FREE_SHARE * this.#usedCount)
+    while (this.#free.length > FREE_SLABS + FREE_FRACTION * this.#usedCount)
       this.#discard(this.#free.pop() as Uint8Array);
   }
 }
@@ -94,7 +94,7 @@ export class Frames {
   reuse(): void {
     while (this.#released.length > 0) this.#free.push(this.#released.pop() as number);
     const pages = this.#pages;
-    const lengthMax = this.#pageCount + FREE_SHARE * this.#pageCount + this.#perSlab;
+    const lengthMax = this.#pageCount + FREE_FRACTION * this.#pageCount + this.#perSlab;
     for (let moves = 0; moves < MOVES_MAX && pages.length > lengthMax;) {
       const last = pages.pop() as Framed | null;
       if (last !== null) {

@@ -3,8 +3,8 @@ import { expect, test, vi } from "vitest";
 import { DamagedStateError, HotNodes } from "./hot-nodes.ts";
 import type { Branch, Page } from "./node.ts";
 import { MemoryNodes } from "./node-store.ts";
-import { Sealing } from "./sealing.ts";
 import { StateTree } from "./state-tree.ts";
+import { TreeHashing } from "./tree-hashing.ts";
 
 const KEYS = Array.from({ length: 200 }, (_, index) => Uint8Array.of(1, index));
 const valueFor = (key: Uint8Array, round: number): Uint8Array =>
@@ -18,7 +18,7 @@ function largeTree() {
   const writeAll = (round: number) => {
     for (const key of KEYS) tree.put(key, valueFor(key, round));
     const { root } = tree.capture();
-    new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+    new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
     nodes.reuseEvicted();
     return root;
   };
@@ -67,7 +67,7 @@ test("pages that are divided, joined, discarded or never saved give their frames
   expect(sizes.at(-1)).toBe(sizes[2]);
 });
 
-test("a sealing gives the same digest when the store hashes pages later, or never", () => {
+test("hashing gives the same digest when the store hashes pages later, or never", () => {
   const digestOf = (bytes: Uint8Array) => hash("sha256", bytes, "binary");
   const digests = [0, 1, 1_000].map((turns) => {
     const waiting: (() => void)[] = [];
@@ -80,16 +80,16 @@ test("a sealing gives the same digest when the store hashes pages later, or neve
     const nodes = new HotNodes(digestOf, store, 200_000);
     const tree = new StateTree(nodes);
     for (const key of KEYS) tree.put(key, valueFor(key, 0));
-    const sealing = new Sealing(tree.capture().root, nodes);
+    const hashing = new TreeHashing(tree.capture().root, nodes);
     for (const [index, key] of KEYS.entries()) {
       tree.put(key, valueFor(key, 1));
       nodes.reuseEvicted();
-      sealing.advance(10_000);
+      hashing.advance(10_000);
       if (index < turns) for (const answer of waiting.splice(0).reverse()) answer();
     }
-    expect(sealing.done).toBe(turns === 1_000);
-    sealing.advance(Number.POSITIVE_INFINITY);
-    return sealing.digest;
+    expect(hashing.done).toBe(turns === 1_000);
+    hashing.advance(Number.POSITIVE_INFINITY);
+    return hashing.digest;
   });
 
   expect(digests).toEqual(new Array(3).fill(largeTree().first.digest));
@@ -133,10 +133,10 @@ test("the old versions of a small state do not fill a large cache", () => {
   const nodes = new HotNodes((bytes) => hash("sha256", bytes, "binary"), new MemoryNodes(), 2 ** 30);
   const tree = new StateTree(nodes);
   const sizes = Array.from({ length: 12 }, (_, round) => {
-    const sealing = new Sealing(tree.capture().root, nodes);
+    const hashing = new TreeHashing(tree.capture().root, nodes);
     // These pages are replaced before they are saved.
     for (const key of KEYS) tree.put(key, valueFor(key, round));
-    sealing.advance(Number.POSITIVE_INFINITY);
+    hashing.advance(Number.POSITIVE_INFINITY);
     return nodes.bytes;
   });
 
@@ -196,7 +196,7 @@ test("the slabs of deleted entries are discarded, and the cache counts those tha
   const tree = new StateTree(nodes);
   const keys = Array.from({ length: 3_000 }, (_, index) => Uint8Array.of(1, index % 256, index >> 8));
   const save = (): number => {
-    new Sealing(tree.capture().root, nodes).advance(Number.POSITIVE_INFINITY);
+    new TreeHashing(tree.capture().root, nodes).advance(Number.POSITIVE_INFINITY);
     nodes.reuseEvicted();
     expect(nodes.memory.slabBytes).toBeLessThan(nodes.bytes + 2 ** 21);
     return nodes.memory.slabBytes;

@@ -14,7 +14,7 @@ const UNSAVED_BYTES_BESIDE = 67_108_864;
  * The share of the cache that changed pages may take. They serve reads like cached pages, and each further change of
  * such a page spares a write.
  */
-const CHANGED_SHARE = 1 / 2;
+const CHANGED_FRACTION = 1 / 2;
 
 /** The size of the cache, and its accesses since the replica has started or entered its epoch. */
 export interface CacheUsage {
@@ -102,7 +102,7 @@ export class HotNodes {
 
   /** The size of changed pages above which they should be saved ahead of the next checkpoint. */
   get changedBytesMax(): number {
-    return UNSAVED_BYTES_BESIDE + CHANGED_SHARE * this.#bytesMax;
+    return UNSAVED_BYTES_BESIDE + CHANGED_FRACTION * this.#bytesMax;
   }
 
   /** As `NodeStore.isBusy`. No result may depend on it. */
@@ -249,7 +249,7 @@ export class HotNodes {
   }
 
   /** Computes a branch's digest and writes the branch to the store. Its children must be written already. */
-  seal(branch: Branch): void {
+  hashBranch(branch: Branch): void {
     const ids = branch.summarize(this.memory);
     if (branch.table !== null) this.memory.fit(branch.table);
     const encoded = branch.encode();

@@ -63,7 +63,7 @@ export abstract class Page {
 /** An inner node of the state tree. Its digest covers a summary of each child. */
 export abstract class Branch {
   readonly owner: Owner | null;
-  /** Null until the branch is sealed. `length` and `pages` are valid only when the digest is set. */
+  /** Null until the branch is hashed. `length` and `pages` are valid only when the digest is set. */
   digest: Digest | null = null;
   /** The total size of all pages in the branch's subtree. */
   length = 0;

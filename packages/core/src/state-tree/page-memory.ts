@@ -1,4 +1,4 @@
-import { FREE_SHARE, type Framed, Frames, Slabs } from "./frames.ts";
+import { FREE_FRACTION, type Framed, Frames, Slabs } from "./frames.ts";
 
 export type { Framed };
 
@@ -9,7 +9,7 @@ const FRAME_STEP = 256;
 /** `set` copies arrays up to this length, so they may be brief. It keeps a longer one. */
 export const COPIED_BYTES_MAX = 8_192;
 /** The slabs take up to this many bytes for each byte of a frame in use, because of free frames and free slabs. */
-export const HELD_PER_USED: number = (1 + FREE_SHARE) ** 2;
+export const HELD_PER_USED: number = (1 + FREE_FRACTION) ** 2;
 /** The estimated overhead of an array. */
 const ARRAY_OVERHEAD = 300;
 /** No further frame is given out while so many wait for their reuse: at most 64 MiB. */

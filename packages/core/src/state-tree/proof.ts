@@ -28,7 +28,7 @@ export interface Proven {
   readonly proof: readonly Uint8Array[];
 }
 
-/** The tree must be sealed. A key begins with the byte of its part. */
+/** The tree must be hashed. A key begins with the byte of its part. */
 export function prove(
   nodes: HotNodes,
   root: Branch,

@@ -26,7 +26,7 @@ export interface Capture {
  * A map stored as a copy-on-write Merkle tree. The cost of hashing and saving depends on the changes, and the
  * use of memory on the nodes in use, not on the size of the map. The first byte of a key names its part of the state.
  *
- * A checkpoint first calls `capture`. `Sealing` then hashes the new nodes and writes them through `HotNodes`
+ * A checkpoint first calls `capture`. `TreeHashing` then hashes the new nodes and writes them through `HotNodes`
  * to the `NodeStore`. Captured nodes are immutable: a later change copies the nodes from the root to the
  * entry, so an old root remains a valid snapshot.
  */
@@ -110,7 +110,7 @@ export class StateTree implements Entries {
     return { root, replaced: this.#changes.capture() };
   }
 
-  /** Replaces the tree by the tree with this sealed root. Changes since the last capture are discarded. */
+  /** Replaces the tree by the tree with this hashed root. Changes since the last capture are discarded. */
   adopt(root: Branch): void {
     this.#changes.discard(this.#content.root);
     this.#changes.capture();

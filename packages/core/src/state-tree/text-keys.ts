@@ -28,7 +28,7 @@ function encodeUnits(text: string, start: number): Uint8Array {
   return bytes.subarray(0, writeKeyText(text.slice(start), bytes, 0));
 }
 
-/** Writes a text at an offset, with up to three bytes for each character. Returns the offset behind them. */
+/** Writes a text at an offset, with up to three bytes for each character. Returns the offset after them. */
 export function writeKeyText(text: string, bytes: Uint8Array, start: number): number {
   let at = start;
   for (let index = 0, { length } = text; index < length; index += 1)

@@ -26,7 +26,7 @@ export function splitAmounts(encoded = ""): string[] {
   return encoded === "" ? [] : encoded.slice(1, -1).split(",");
 }
 
-/** The offset behind the amounts of the value that lies between two offsets; `start` if the value has none. */
+/** The offset after the amounts of the value that lies between two offsets; `start` if the value has none. */
 export function amountsEndIn(bytes: Uint8Array, start: number, end: number): number {
   if (start === end || bytes[start] !== AMOUNTS_START) return start;
   let at = start + 1;

@@ -5,7 +5,7 @@ import { viewOf } from "./page-memory.ts";
 /** A node that was removed from the tree: its id, or the node itself if it had no id yet. */
 export type Replaced = number | Node;
 
-/** After so many captures, a removed node has been saved, unless its sealing was given up. */
+/** After so many captures, a removed node has been saved, unless its hashing was given up. */
 const KEPT_CAPTURES = 2;
 
 /** The nodes that a tree has created and removed since its last capture. */

@@ -15,8 +15,8 @@ import type { Service } from "../service/interface/service.ts";
 import { encodeJson } from "../service/values/canonical-json.ts";
 import { HotNodes } from "../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../state-tree/node-store.ts";
-import { Sealing } from "../state-tree/sealing.ts";
 import { StateTree } from "../state-tree/state-tree.ts";
+import { TreeHashing } from "../state-tree/tree-hashing.ts";
 import { encodeUtf8 } from "../wire/utf8.ts";
 import { traitsOf } from "./traits-of.ts";
 
@@ -56,7 +56,7 @@ function runCold(service: Service, fill: Uint8Array[], batch: Uint8Array[], read
   service.state.moveInto?.(new PartEntries(tree, Part.Map));
   for (const command of fill) service.apply(command, invocation);
   const { root } = tree.capture();
-  new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+  new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
   tree.adopt(nodes.rootAt(root.id));
 
   Object.assign(disk, { isWaitingForDisk: readsAhead, waits: 0 });

@@ -22,7 +22,7 @@ export function sizeOf({ start, end }: ByteRange): number {
   return end - start;
 }
 
-/** Copies a range to the offset `at` of `target`, and returns the offset behind the copy. */
+/** Copies a range to the offset `at` of `target`, and returns the offset after the copy. */
 export function copyRange({ bytes, start, end }: ByteRange, target: Uint8Array, at: number): number {
   if (end - start > SHORT_BYTES) set.call(target, viewOfRange(bytes, start, end), at);
   else for (let from = start, to = at; from < end; from += 1, to += 1) target[to] = bytes[from] as number;

@@ -6,7 +6,8 @@ import type { SubsystemIdentity } from "./members/subsystem-identity.ts";
  * A cryptographic check that a message needs in addition to the authentication of its connection. A protocol
  * lists the checks of a message, and the driver performs them before it delivers the message to the core.
  */
-export type Check = IdentityCheck | CertificateCheck | ShareCheck | ClientCheck | AdmissionCheck | LaterCheck;
+export type Check =
+  IdentityCheck | CertificateCheck | ShareCheck | ClientCheck | ReadmissionCheck | LaterCheck;
 
 /** Verifies a certificate that one replica's trusted subsystem has made alone for a claim. */
 export interface IdentityCheck {
@@ -51,7 +52,7 @@ export interface ClientCheck {
  * The attestation of a new trusted subsystem. As with a client's signature, the verdict is recorded in
  * `subject` (hybster.md 10.1).
  */
-export interface AdmissionCheck {
+export interface ReadmissionCheck {
   readonly type: "admission";
   readonly replica: ReplicaId;
   readonly subsystem: SubsystemIdentity;

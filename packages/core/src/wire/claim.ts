@@ -142,7 +142,7 @@ export interface RequestClaim {
   readonly digest: Digest;
 }
 
-/** A member's word on the results of queries, signed with its host key. */
+/** A member's statement about the results of queries, signed with its host key. */
 export interface VouchClaim {
   readonly type: "vouch";
   readonly digest: Digest;

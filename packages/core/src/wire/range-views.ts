@@ -11,7 +11,7 @@ export function decodeRange(bytes: Uint8Array, start: number, end: number): stri
   return start === end ? "" : decodeUtf8(bytes.subarray(start, end));
 }
 
-/** Writes a well-formed text at an offset that has room for it, and returns the offset behind the text. */
+/** Writes a well-formed text at an offset that has room for it, and returns the offset after the text. */
 export function writeText(text: string, target: Uint8Array, at: number): number {
   return at + writeUtf8(text, target.subarray(at));
 }

@@ -1,14 +1,14 @@
 import { invariant } from "../kernel/invariant.ts";
-import type { AdmissionCheck, Authenticity, Check, ClientCheck } from "./check.ts";
+import type { Authenticity, Check, ClientCheck, ReadmissionCheck } from "./check.ts";
 
 /** What a verifier returns for a list of checks: at each check's index, whether that check holds. */
 export type Verdicts = readonly boolean[];
 
 /**
- * Whether the check concerns a request, an approval or an admission inside a message, and not the message
+ * Whether the check concerns a request, an approval or a readmission inside a message, and not the message
  * itself.
  */
-export function hasSubject(check: Check): check is ClientCheck | AdmissionCheck {
+export function hasSubject(check: Check): check is ClientCheck | ReadmissionCheck {
   return check.type === "client" || check.type === "admission";
 }
 

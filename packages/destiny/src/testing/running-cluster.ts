@@ -10,7 +10,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { loadKeyring } from "@destiny/node/configuration/file-keyring";
 import { readClientKey, writeClientKey } from "@destiny/node/configuration/key-files";
 import { localSealingFile, localSealingKey } from "@destiny/node/configuration/sealing-file";
-import { admissionTestOf } from "@destiny/node/genesis/admission";
+import { policyTestOf } from "@destiny/node/genesis/client-policy";
 import { changeCluster } from "@destiny/operator/changes/change-cluster";
 import { surveyCluster } from "@destiny/operator/changes/survey";
 import type { ClusterPlan } from "@destiny/operator/init/init-cluster";
@@ -160,7 +160,7 @@ class RunningCluster implements TestCluster {
 
   #awaitsAdmission(id: string): boolean {
     const { admission } = this.#running().genesis;
-    return this.#admitsNames && !admissionTestOf(admission)(id) && !this.#changes.admitted.has(id);
+    return this.#admitsNames && !policyTestOf(admission)(id) && !this.#changes.admitted.has(id);
   }
 
   /** A user opens by its roles, as at a gateway. A named client opens all, as a program with the key does. */

@@ -8,7 +8,7 @@ interface TestKey {
   readonly keyring: Keyring;
 }
 
-/** In a test every organisation has a key, which is drawn at its first use. */
+/** In a test every organisation has a key, which is generated at its first use. */
 const keys = new Map<string, Promise<TestKey>>();
 
 /** A user opens what its gateway would open for it. Any other caller has its organisation's key. */

@@ -15,7 +15,7 @@ import { OperationFailedError } from "@destiny/client/calls/operation-result";
 import { ATTACHMENT_LIMITS } from "@destiny/core/wire/attachments";
 import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
 import type { RouteContext } from "../backend/backend.ts";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import { type Answer, json, methodNotAllowedError } from "../http/answer.ts";
 import { HttpError, httpErrorOfOutcome, RETRY_HEADERS, toSentence } from "../http/http-error.ts";
 import { refuseEncoding } from "../http/read-body.ts";
@@ -36,7 +36,7 @@ const NO_BYTES = { start: 0, end: 0 };
 
 const RECEIVED = "This gateway has received the bytes that were sent, so its operator could read them.";
 
-const underWay = new AddressShares(UNDER_WAY_BYTES_MAX);
+const underWay = new AddressQuotas(UNDER_WAY_BYTES_MAX);
 
 /** If a browser showed the body in place of saving it, that would have no script and no origin. */
 const INERT_HEADERS = {

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { setTimeout as pause } from "node:timers/promises";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import type { Answer } from "../http/answer.ts";
 import { STREAM_HEADERS } from "../http/event-source.ts";
 import { HttpError, httpErrorOf } from "../http/http-error.ts";
@@ -73,14 +73,14 @@ export class EventStreams {
   readonly #options: Required<StreamOptions>;
   /** The open streams and waits for locks. */
   reserved = 0;
-  readonly #places: AddressShares;
+  readonly #places: AddressQuotas;
   readonly #memory: StreamMemory;
 
   constructor(options: StreamOptions) {
     const usual = { streamsMax: STREAMS_MAX, heartbeatMillis: HEARTBEAT_MILLIS, stallMillis: STALL_MILLIS };
     this.#options = { ...usual, unreadBytesMax: UNREAD_BYTES_MAX, ...options };
     this.#memory = new StreamMemory(this.#options.unreadBytesMax);
-    this.#places = new AddressShares(this.#options.streamsMax);
+    this.#places = new AddressQuotas(this.#options.streamsMax);
   }
 
   /**

@@ -27,7 +27,7 @@ const ALWAYS_ORDERED = new Set<EtcdRequest["type"] | undefined>([
 
 interface VerifiedReadsOptions {
   readonly timing?: Timing;
-  /** Whether the service is the key-value store. Equal queries of another service may draw different ids. */
+  /** Whether the service is the key-value store. Equal queries of another service may generate different ids. */
   readonly isStore: () => boolean;
 }
 

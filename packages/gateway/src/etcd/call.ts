@@ -1,5 +1,5 @@
 import type { IncomingHttpHeaders } from "node:http2";
-import type { AddressShares } from "../http/address-shares.ts";
+import type { AddressQuotas } from "../http/address-quotas.ts";
 import { etcdError, type GrpcError } from "./errors.ts";
 import { GRPC_LIMITS } from "./limits.ts";
 
@@ -19,8 +19,8 @@ export interface Call {
   /** Calls `listener` once when the call has closed, or at once if it is closed. */
   onClose(listener: () => void): void;
   /**
-   * Counts bytes against the address's share until the call closes. Throws a {@link GrpcError} if they exceed
-   * the share.
+   * Counts bytes against the address's quota until the call closes. Throws a {@link GrpcError} if they exceed
+   * the quota.
    */
   hold(bytes: number): void;
   /** Resolves when the client has read enough of the responses, or has gone. */
@@ -39,8 +39,8 @@ export function closingOf(call: Call): AbortSignal {
   return closed.signal;
 }
 
-/** Counts bytes against an address's share, and returns the function that frees them. Throws a {@link GrpcError}. */
-export function takeBytes(held: AddressShares, address: string, bytes: number): () => void {
+/** Counts bytes against an address's quota, and returns the function that frees them. Throws a {@link GrpcError}. */
+export function takeBytes(held: AddressQuotas, address: string, bytes: number): () => void {
   if (held.hasRoom(address, bytes)) return held.take(address, bytes);
   throw etcdError(
     "busy",

@@ -11,7 +11,7 @@ import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import protobuf from "protobufjs";
 import { afterEach, expect, test, vi } from "vitest";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import { BearerToken } from "../http/bearer-token.ts";
 import { type EtcdServerOptions, openEtcdServer } from "./etcd-server.ts";
 import { GrpcCall } from "./grpc/grpc-call.ts";
@@ -334,7 +334,7 @@ test("a range of many pages has one revision, while other keys change between th
 async function openWithLongRange(): Promise<void> {
   await open();
   for (let i = 0; i < 7; i += 1) await ask("KV/Put", { key: b(`${i}`), value: Buffer.alloc(100_000, i) });
-  vi.spyOn(AddressShares.prototype, "hasRoom").mockImplementation(
+  vi.spyOn(AddressQuotas.prototype, "hasRoom").mockImplementation(
     (_, bytes = 1) => bytes < 100_000 || bytes >= 2 ** 20,
   );
 }

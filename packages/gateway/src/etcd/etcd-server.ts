@@ -1,5 +1,5 @@
 import { bareToken, hasTokenCharacters } from "@destiny/client/token-text";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import type { BearerToken } from "../http/bearer-token.ts";
 import type { Call, Send } from "./call.ts";
 import type { CallType } from "./call-metrics.ts";
@@ -104,7 +104,7 @@ function dataMethods(
   const watching = createWatchSettings(store, streams, unexpected);
   const watch = (stream: CallStream<WatchRequest>): Promise<void> => new WatchStream(stream, watching).run();
   return {
-    ...queueMethods({ ...watching, places: new AddressShares(GRPC_LIMITS.waitersMax) }),
+    ...queueMethods({ ...watching, places: new AddressQuotas(GRPC_LIMITS.waitersMax) }),
     "KV/Range": unary("RangeRequest", "RangeResponse", kv.range.bind(kv)),
     "KV/RangeStream": serverStreaming("RangeRequest", "RangeStreamResponse", kv.rangeStream.bind(kv)),
     "KV/Put": unary("PutRequest", "PutResponse", kv.put.bind(kv)),

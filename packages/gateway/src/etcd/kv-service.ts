@@ -1,6 +1,6 @@
 import { present } from "@destiny/core/kernel/invariant";
 import type { BranchResult, KeysResult } from "@destiny/core/key-value/etcd/results";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import type { Call, Send } from "./call.ts";
 import { etcdError } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
@@ -31,8 +31,8 @@ export class KvService {
   readonly #store: EtcdStore;
   readonly #puts: PutBatcher;
   readonly #memory = {
-    keptBytes: new AddressShares(GRPC_LIMITS.keptBytesMax),
-    pagesAhead: new AddressShares(GRPC_LIMITS.pagesAheadMax),
+    keptBytes: new AddressQuotas(GRPC_LIMITS.keptBytesMax),
+    pagesAhead: new AddressQuotas(GRPC_LIMITS.pagesAheadMax),
     pace: { pageMillis: Number.POSITIVE_INFINITY },
   };
 

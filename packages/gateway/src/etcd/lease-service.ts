@@ -5,7 +5,7 @@ import type { LeaseKeys } from "@destiny/core/key-value/leases";
 import { STORE_LIMITS } from "@destiny/core/key-value/limits";
 import type { LeaseResult } from "@destiny/core/key-value/results";
 import { pause } from "@destiny/system/time/waits";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import { ofType } from "../store/ask-store.ts";
 import type { Call } from "./call.ts";
 import { etcdError, grpcErrorOf, Status } from "./errors.ts";
@@ -25,7 +25,7 @@ const FIRST_RENEWAL_MILLIS = 10;
 /** The methods of etcd's service `Lease`. */
 export class LeaseService {
   readonly #store: EtcdStore;
-  readonly #longLists = new AddressShares(LONG_LISTS_MAX);
+  readonly #longLists = new AddressQuotas(LONG_LISTS_MAX);
   #newestLease: ReturnType<typeof leaseIdOf> | undefined;
 
   constructor(store: EtcdStore) {

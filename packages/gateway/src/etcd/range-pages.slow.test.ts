@@ -6,7 +6,7 @@ import { type BranchResult, decodeEtcdResult, type KeysResult } from "@destiny/c
 import { RevisionKind, setRevision } from "@destiny/core/key-value/result-revisions";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { expect, test } from "vitest";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import type { EtcdStore } from "./etcd-store.ts";
 import { firstPageOf, RangePages } from "./range-pages.ts";
 import { ReadAhead } from "./read-ahead.ts";
@@ -17,7 +17,7 @@ const KEYS = Array.from({ length: 100 }, (_, i) => `${100 + i}`);
 class Rounds {
   /** The number of pages in each round. */
   readonly pages: number[] = [];
-  readonly places: AddressShares;
+  readonly places: AddressQuotas;
   roundMillis = 100;
   edit = (page: KeysResult): KeysResult => page;
   readonly store = new StoreInMemory();
@@ -29,7 +29,7 @@ class Rounds {
   constructor(places = 8, keys = KEYS, valueBytes = 100_000) {
     this.#valueBytes = valueBytes;
     this.#start = keys === KEYS ? NO_BYTES : Buffer.from("k/");
-    this.places = new AddressShares(places);
+    this.places = new AddressQuotas(places);
     const batch = keys === KEYS ? 1 : 128;
     for (let at = 0; at < keys.length; at += batch) this.#put(keys.slice(at, at + batch), valueBytes);
   }

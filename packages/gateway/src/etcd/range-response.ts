@@ -3,7 +3,7 @@ import { NO_BYTES } from "@destiny/core/key-value/bytes";
 import type { EtcdRange } from "@destiny/core/key-value/etcd/requests";
 import type { KeysResult } from "@destiny/core/key-value/etcd/results";
 import type { Listed } from "@destiny/core/key-value/results";
-import type { AddressShares } from "../http/address-shares.ts";
+import type { AddressQuotas } from "../http/address-quotas.ts";
 import type { Call, Send } from "./call.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "./errors.ts";
 import type { EtcdStore } from "./etcd-store.ts";
@@ -56,7 +56,7 @@ interface Selected {
 export class RangeResponses {
   readonly #store: EtcdStore;
   readonly #call: Call;
-  readonly #keptBytes: AddressShares;
+  readonly #keptBytes: AddressQuotas;
   readonly #ahead: ReadAhead;
   /** The most memory that the call has needed to sort or stream keys. */
   #heldBytes = 0;
@@ -66,7 +66,7 @@ export class RangeResponses {
   constructor(
     store: EtcdStore,
     call: Call,
-    memory: Record<"keptBytes" | "pagesAhead", AddressShares> & { readonly pace: Pace },
+    memory: Record<"keptBytes" | "pagesAhead", AddressQuotas> & { readonly pace: Pace },
   ) {
     this.#store = store;
     this.#call = call;

@@ -1,5 +1,5 @@
 import type { Timing } from "@destiny/system/time/running-time";
-import type { AddressShares } from "../http/address-shares.ts";
+import type { AddressQuotas } from "../http/address-quotas.ts";
 
 /**
  * A call reads as many pages ahead as would arrive in this time, one after another. On a thin link, more would
@@ -19,12 +19,12 @@ export interface Pace {
  */
 export class ReadAhead {
   readonly #timing: Pick<Timing, "runningMillis">;
-  readonly #places: AddressShares;
+  readonly #places: AddressQuotas;
   readonly #address: string;
   readonly #pace: Pace;
   #underWay = 0;
 
-  constructor(timing: Pick<Timing, "runningMillis">, places: AddressShares, address: string, pace: Pace) {
+  constructor(timing: Pick<Timing, "runningMillis">, places: AddressQuotas, address: string, pace: Pace) {
     this.#pace = pace;
     this.#timing = timing;
     this.#places = places;

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
 import { VALUE_BYTES_MAX } from "@destiny/core/service/storage/entries";
-import { AddressShares } from "./address-shares.ts";
+import { AddressQuotas } from "./address-quotas.ts";
 import { HttpError } from "./http-error.ts";
 
 /**
@@ -21,20 +21,20 @@ const TIMES_KEPT = 5;
 type Request = Pick<IncomingMessage, "headers">;
 
 /**
- * Bounds the number of HTTP requests under way and the bytes of their bodies. Each address gets a share of
+ * Bounds the number of HTTP requests under way and the bytes of their bodies. Each address gets a quota of
  * both.
  */
 export class LoadLimit {
   readonly #requestsMax: number;
-  readonly #requests: AddressShares;
-  readonly #bodyBytes = new AddressShares(BODY_BYTES_MAX);
+  readonly #requests: AddressQuotas;
+  readonly #bodyBytes = new AddressQuotas(BODY_BYTES_MAX);
   readonly #requestTimes = new HoldingTimes();
   readonly #bodyTimes = new HoldingTimes();
   #admitted = 0;
 
   constructor(requestsMax: number) {
     this.#requestsMax = requestsMax;
-    this.#requests = new AddressShares(requestsMax);
+    this.#requests = new AddressQuotas(requestsMax);
   }
 
   /** Counts a request until the returned function is called. Throws a 503 that names the limit. */

@@ -1,4 +1,4 @@
-import { AddressShares } from "./address-shares.ts";
+import { AddressQuotas } from "./address-quotas.ts";
 
 /** A stream whose client has read everything may send this much without room. */
 export const UNCOUNTED_BYTES = 16_384;
@@ -9,7 +9,7 @@ const WAIT_MILLIS = 30_000;
  * Shares the memory for events that clients have not read yet. A stream without room waits, because the
  * cluster keeps its events.
  */
-export class StreamMemory extends AddressShares {
+export class StreamMemory extends AddressQuotas {
   readonly #waiters = new Set<() => void>();
 
   override take(address = "", bytes = 1): () => void {

@@ -8,7 +8,7 @@ import { HEARTBEAT_MILLIS, PACE_MILLIS_MAX } from "@destiny/core/wire/clients/re
 import { toHex } from "@destiny/core/wire/hex";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import { HttpError } from "../http/http-error.ts";
 import { DialQueue } from "./dial-queue.ts";
 import { UNFINISHED_BYTES_MAX } from "./frame-pieces.ts";
@@ -52,7 +52,7 @@ export class ClientRelays {
     this.#host = {
       places: new RelayPlaces(room),
       dials: new DialQueue(),
-      unfinishedBytes: new AddressShares(UNFINISHED_BYTES_MAX),
+      unfinishedBytes: new AddressQuotas(UNFINISHED_BYTES_MAX),
       backlogBytes: 0,
       openPool: (queueHandshake) =>
         new LinkPool(cluster, { epochs, locate, times: { ...LINK_TIMES, queueHandshake } }),

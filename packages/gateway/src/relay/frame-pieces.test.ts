@@ -1,12 +1,12 @@
 import { encodeFrame } from "@destiny/core/wire/frame-parser";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import { FramePieces } from "./frame-pieces.ts";
 
 test("an unfinished frame counts for its address until it is whole or closed, and has a deadline", () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
-  const room = new AddressShares(60_000);
+  const room = new AddressQuotas(60_000);
   const frame = encodeFrame(new Uint8Array(40_000));
   const begin = (address = "192.0.2.1") => {
     const receiver = { take: vi.fn(), end: vi.fn() };
@@ -34,7 +34,7 @@ test.each([
   onTestFinished(() => void vi.useRealTimers());
   const frame = encodeFrame(new Uint8Array(500_000));
   const receiver = { take: vi.fn(), end: vi.fn(() => pieces.close()) };
-  const pieces: FramePieces = new FramePieces(new AddressShares(600_000), "192.0.2.1", receiver);
+  const pieces: FramePieces = new FramePieces(new AddressQuotas(600_000), "192.0.2.1", receiver);
   for (let at = 0; at < frame.length; at += rate) {
     pieces.push(frame.subarray(at, at + rate));
     vi.advanceTimersByTime(1_000);

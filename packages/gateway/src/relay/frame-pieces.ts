@@ -2,7 +2,7 @@ import { REPLY_BYTES_MAX } from "@destiny/core/wire/clients/client-protocol";
 import { millisAtLeastRate } from "@destiny/core/wire/clients/least-rate";
 import { RELAY_SOCKET, RELAYED_OVERHEAD_BYTES } from "@destiny/core/wire/clients/relayed";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
-import type { AddressShares } from "../http/address-shares.ts";
+import type { AddressQuotas } from "../http/address-quotas.ts";
 
 /** The bytes of long frames that may have arrived in part from one address. */
 export const UNFINISHED_BYTES_MAX = 33_554_432;
@@ -16,7 +16,7 @@ interface FrameReceiver {
 
 /** Joins the messages of a page's WebSocket into frames, within the memory that all pages share. */
 export class FramePieces {
-  readonly #room: AddressShares;
+  readonly #room: AddressQuotas;
   readonly #address: string;
   readonly #receiver: FrameReceiver;
   readonly #parser = new FrameParser(REPLY_BYTES_MAX + RELAYED_OVERHEAD_BYTES, (frame) => {
@@ -26,7 +26,7 @@ export class FramePieces {
   /** `bytes` have arrived since the timer was set. */
   #held: { readonly free: () => void; timer: NodeJS.Timeout; bytes: number } | undefined;
 
-  constructor(room: AddressShares, address: string, receiver: FrameReceiver) {
+  constructor(room: AddressQuotas, address: string, receiver: FrameReceiver) {
     this.#room = room;
     this.#address = address;
     this.#receiver = receiver;

@@ -1,6 +1,6 @@
 import { SetMap } from "@destiny/core/kernel/containers/set-map";
 import { Counts } from "@destiny/core/kernel/counts";
-import { isWithinShare } from "@destiny/core/kernel/fair-share";
+import { isWithinQuota } from "@destiny/core/kernel/quotas";
 import { sourceOf } from "@destiny/system/network/source";
 
 /** The relays of one address that have proved no key. All addresses together get twice as many. */
@@ -52,7 +52,7 @@ export class RelayPlaces {
     const max = Math.min(2 * UNPROVED_MAX, Math.ceil((this.#room - this.#connections.proved) / connections));
     const hasRoom = (): boolean => {
       const own = this.#unprovedBySource.of(source);
-      return isWithinShare(own === 0 ? 0 : own + 1, this.#unproved.size + 1, max);
+      return isWithinQuota(own === 0 ? 0 : own + 1, this.#unproved.size + 1, max);
     };
     for (const place of this.#unproved) {
       if (hasRoom() || performance.now() - place.since < PROOF_MILLIS) break;

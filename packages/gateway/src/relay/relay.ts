@@ -13,7 +13,7 @@ import {
 } from "@destiny/core/wire/clients/relayed";
 import { FrameParser } from "@destiny/core/wire/frame-parser";
 import { unlessMalformed } from "@destiny/core/wire/reader";
-import type { AddressShares } from "../http/address-shares.ts";
+import type { AddressQuotas } from "../http/address-quotas.ts";
 import type { DialQueue } from "./dial-queue.ts";
 import { FramePieces } from "./frame-pieces.ts";
 import { RelayLinks, type RelayUser } from "./relay-links.ts";
@@ -43,7 +43,7 @@ export interface PageChannel {
 export interface RelayHost {
   readonly places: RelayPlaces;
   readonly dials: DialQueue;
-  readonly unfinishedBytes: AddressShares;
+  readonly unfinishedBytes: AddressQuotas;
   /** The unread bytes of all relays, as of each one's last write. */
   backlogBytes: number;
   openPool(queueHandshake: QueueHandshake): LinkPool;

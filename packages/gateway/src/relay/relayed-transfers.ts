@@ -4,7 +4,7 @@ import { decodeTransferRequest, type Exchange } from "@destiny/client/attachment
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import { unlessMalformed } from "@destiny/core/wire/reader";
 import { countSpentBuffers } from "@destiny/system/process/spent-buffers";
-import { AddressShares } from "../http/address-shares.ts";
+import { AddressQuotas } from "../http/address-quotas.ts";
 import { HttpError, RETRY_HEADERS } from "../http/http-error.ts";
 
 /** The bytes of the pieces that the pages of one address may have asked for or sent, and that have no answer yet. */
@@ -14,7 +14,7 @@ const ANSWER_MILLIS = 30_000;
 /** Passes pages' requests for pieces of attachments to the replicas, which check each request's signature. */
 export class RelayedTransfers {
   readonly #exchange: Exchange;
-  readonly #underWay = new AddressShares(UNDER_WAY_BYTES_MAX);
+  readonly #underWay = new AddressQuotas(UNDER_WAY_BYTES_MAX);
 
   constructor(exchange: Exchange) {
     this.#exchange = exchange;

@@ -1,8 +1,8 @@
 import { COUNTER_MAX } from "@destiny/core/kernel/ids";
 import { clientStatementOf } from "@destiny/core/wire/clients/client-checks";
 import { fromHex } from "@destiny/core/wire/hex";
-import { type AdmissionApprovals, digestOfReplacement } from "@destiny/core/wire/members/admission";
 import { ADMINISTRATORS_MAX } from "@destiny/core/wire/members/approval";
+import { digestOfReplacement, type ReadmissionApprovals } from "@destiny/core/wire/members/readmission";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { PUBLIC_KEY_BYTES, SIGNATURE_BYTES } from "@destiny/crypto/signatures/ed25519";
 import type { SignerCard } from "@destiny/signer/card";
@@ -56,9 +56,9 @@ export type ApprovedSigner = Pick<SignerCard, "bootEpoch" | "identityKey" | "sha
 };
 
 /**
- * The approvals in the form that the core's admission command has. That command replaces a replica's signer.
+ * The approvals in the form that the core's readmission command has. That command replaces a replica's signer.
  */
-export function admissionApprovalsOf(file: ApprovalFile, card: ApprovedSigner): AdmissionApprovals {
+export function readmissionApprovalsOf(file: ApprovalFile, card: ApprovedSigner): ReadmissionApprovals {
   const identityKey = fromHex(card.identityKey);
   const shareKey = fromHex(card.shareKey);
   const subsystem = { bootEpoch: card.bootEpoch, tier: TIERS.indexOf(card.tier), identityKey, shareKey };
@@ -72,6 +72,9 @@ export function admissionApprovalsOf(file: ApprovalFile, card: ApprovedSigner): 
 
 /** The bytes that an administrator signs to approve the signer of `card`. */
 export function approvedStatementOf(file: ApprovalFile, card: ApprovedSigner): Uint8Array {
-  const statement = { type: "signerApproval", replacement: admissionApprovalsOf(file, card).digest } as const;
+  const statement = {
+    type: "signerApproval",
+    replacement: readmissionApprovalsOf(file, card).digest,
+  } as const;
   return clientStatementOf(statement, { cluster: digestOfHex(file.cluster), configuration: 0 });
 }

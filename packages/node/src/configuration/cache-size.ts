@@ -8,9 +8,9 @@ const MEBIBYTE = 1_048_576;
 /** A replica with at most this much memory has the smallest cache. */
 const SMALL_MACHINE_BYTES = 2_048 * MEBIBYTE;
 /** The cache's share of further memory. The system needs the rest to cache the state's file. */
-const CACHE_SHARE = 1 / 4;
+const CACHE_FRACTION = 1 / 4;
 /** Branches are objects in V8's heap, and can fill most of the cache in a very large state. */
-const HEAP_SHARE_MAX = 1 / 3;
+const HEAP_FRACTION_MAX = 1 / 3;
 
 export interface Memory {
   /** Of the machine, or of the container, systemd unit or slice if that has less. */
@@ -33,6 +33,6 @@ export function membersOnHost(ownHost: string, hosts: readonly string[]): number
 /** `hosts` are those of all members, this one included. Members on one host share its memory equally. */
 export function defaultCacheBytes(memory: Memory, ownHost: string, hosts: readonly string[]): number {
   const spare = memory.bytes / membersOnHost(ownHost, hosts) - SMALL_MACHINE_BYTES;
-  const bytes = Math.min(CACHE_SHARE * spare, HEAP_SHARE_MAX * memory.heapBytesMax);
+  const bytes = Math.min(CACHE_FRACTION * spare, HEAP_FRACTION_MAX * memory.heapBytesMax);
   return Math.max(HOT_BYTES_MAX, Math.floor(bytes / MEBIBYTE) * MEBIBYTE);
 }

@@ -34,7 +34,7 @@ const fileShape = z.strictObject({
 });
 
 /**
- * Draws an issuing key into a new file that only its owner can read, and that git ignores. Returns the key's
+ * Generates an issuing key into a new file that only its owner can read, and that git ignores. Returns the key's
  * id. With the `userSecret` of an earlier file, the users keep their ids.
  */
 export function createIssuerFile(

@@ -95,7 +95,7 @@ test("where replies have a threshold key, cards and standby keys are multi-signa
   expect(() => openReplyShares({ ...configuration, genesis, id: 1 }, backend)).toThrow("does not belong");
 });
 
-test("the next keys keep the addresses, are drawn once, and replace the old ones after a crash at any step", async () => {
+test("the next keys keep the addresses, are generated once, and replace the old ones after a crash at any step", async () => {
   const directory = fresh();
   cpSync(cluster.replicaDirectories[1] as string, directory, { recursive: true });
   const old = loadReplicaConfiguration(directory);

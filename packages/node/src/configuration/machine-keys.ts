@@ -20,7 +20,7 @@ export const NEXT_FOLDER = "next";
 /** The temporary name of `next/` while that folder is written, and while it is deleted. */
 const NEXT_DRAFT = "next.draft";
 
-/** The keys that `destiny keys` has drawn into one folder. */
+/** The keys that `destiny keys` has generated into one folder. */
 export interface MachineKeys {
   readonly card: MemberCard;
   readonly secrets: ReplicaSecrets;

@@ -39,7 +39,7 @@ export interface MemberCard
   extends MemberAddresses,
     Pick<GenesisReplica, "certificate" | "hostKey" | "gatewayKey" | "signer"> {
   readonly format: 1;
-  /** The identity of the cluster that the keys were drawn for, in hex; null in a founding card. */
+  /** The identity of the cluster that the keys were generated for, in hex; null in a founding card. */
   readonly cluster: string | null;
   /** Only in a founding card: the protocol of the cluster that is to be founded. */
   readonly protocol?: string | undefined;

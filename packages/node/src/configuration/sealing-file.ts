@@ -23,7 +23,7 @@ const REMEDY = "name the sealing.key of `destiny keys`, or a file that `destiny 
 const OWNER = "# organisation: ";
 const IDENTITY = /^AGE-SECRET-KEY-1[02-9AC-HJ-NP-Z]{58}$/;
 
-/** Draws a key into a new file that only its owner can read, and that git ignores. */
+/** Generates a key into a new file that only its owner can read, and that git ignores. */
 export async function createSealingFile(path: string, organisation: string): Promise<SealingKey> {
   writeNewFile(path, `${OWNER}${organisation}\n${await drawEntry()}`, 0o600);
   ignoreFile(path);

@@ -5,7 +5,7 @@ import { FILES } from "../configuration/replica-files.ts";
 
 const SECRET_BYTES = 32;
 
-/** Draws the secret by which a request shows that its sender can read the replica's folder. */
+/** Generates the secret by which a request shows that its sender can read the replica's folder. */
 export function drawOperatorSecret(): string {
   return randomBytes(SECRET_BYTES).toString("hex");
 }

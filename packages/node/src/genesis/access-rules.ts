@@ -8,7 +8,7 @@ import { toDigest } from "@destiny/core/wire/reader";
 import { isWellFormed } from "@destiny/core/wire/utf8";
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { z } from "zod";
-import { admissionTestOf } from "./admission.ts";
+import { policyTestOf } from "./client-policy.ts";
 import type { Genesis, GenesisAccessRule } from "./genesis.ts";
 
 /** The word that stands for all clients in an access rule. */
@@ -41,7 +41,7 @@ export function checkAccessRules(genesis: Genesis): void {
   const { access, admission, service = KEY_VALUE } = genesis;
   if (access === undefined) return;
   if (service.name !== KEY_VALUE.name) throw notKeyValueStoreError();
-  const admits = admissionTestOf(admission);
+  const admits = policyTestOf(admission);
   for (const client of new Set(access.flatMap(({ clients }) => clients))) {
     if (client === ANYONE) continue;
     if (!isSoundPoint(fromHex(client)))

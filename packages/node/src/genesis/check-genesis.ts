@@ -18,9 +18,9 @@ import { type SchemeKeys, shareKeysOf } from "@destiny/crypto/certificates/keys"
 import { isSoundPoint } from "@destiny/crypto/signatures/ed25519";
 import { fingerprintOfPem } from "../identity/fingerprint.ts";
 import { checkAccessRules } from "./access-rules.ts";
-import { checkRemovedClients } from "./admission.ts";
 import { checkLevel } from "./check-level.ts";
 import { checkClientNames } from "./client-names.ts";
+import { checkRemovedClients } from "./client-policy.ts";
 import { checkFounding } from "./founding-data.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { checkHistory } from "./history-readers.ts";

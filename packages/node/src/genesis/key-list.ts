@@ -3,8 +3,8 @@
 
 import { shareKeysOf } from "@destiny/crypto/certificates/keys";
 import { ANYONE } from "./access-rules.ts";
-import { admissionTestOf, namedKeysOf } from "./admission.ts";
 import { quoteName } from "./client-names.ts";
+import { namedKeysOf, policyTestOf } from "./client-policy.ts";
 import type { Genesis, GenesisReplica } from "./genesis.ts";
 import { issuersOf } from "./issuers.ts";
 
@@ -73,7 +73,7 @@ export function keysOver(epochs: readonly Genesis[]): PastKey[] {
 
 /** Returns a function that says whether a key is in force. An epoch can admit a client without mentioning it. */
 export function forceTestOf(genesis: Genesis): (key: Key) => boolean {
-  const admits = admissionTestOf(genesis.admission);
+  const admits = policyTestOf(genesis.admission);
   const listed = new Set(keysIn(genesis).map(idOf));
   return (each) => (each.kind === "client" ? admits(each.key) : listed.has(idOf(each)));
 }
@@ -140,7 +140,7 @@ function keysOfReplicas(genesis: Genesis): ListedKey[] {
 function otherKeysIn(genesis: Genesis): ListedKey[] {
   const { schemes, administrators, history, admission, access = [], sealingKeys = [], replicas } = genesis;
   const owners = ownersIn(genesis);
-  const admits = admissionTestOf(admission);
+  const admits = policyTestOf(admission);
   const listed = (kind: KeyKind, keys: Iterable<string> = []): ListedKey[] =>
     [...keys].map((key) => ({
       kind,

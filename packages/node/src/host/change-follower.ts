@@ -1,6 +1,6 @@
 import type { EpochPage } from "@destiny/client/epochs/epoch-page";
 import { sameBytes } from "@destiny/core/wire/clients/reply";
-import type { ApprovedChange } from "@destiny/core/wire/members/change";
+import type { ApprovedReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { encodeDescription } from "../genesis/description.ts";
 import type { EpochRun } from "./epoch-run.ts";
 import { ChangeFinder, type DescribedChange, describeChange, nextOf } from "./epochs/change-finder.ts";
@@ -53,7 +53,7 @@ export class ChangeFollower {
   }
 
   /** The pending change, as far as this machine knows. */
-  get pending(): ApprovedChange | null {
+  get pending(): ApprovedReconfiguration | null {
     return this.#pendingChange?.approved ?? null;
   }
 
@@ -86,7 +86,7 @@ export class ChangeFollower {
    * Called when the replica has executed a command that makes a change pending, or (with null) cancels the
    * pending change.
    */
-  onChange(approved: ApprovedChange | null): void {
+  onChange(approved: ApprovedReconfiguration | null): void {
     const { log } = this.#run.shared;
     if (approved === null) log("info", "the pending change is cancelled", {});
     else log("info", "a change is pending", { epoch: approved.change.epoch, serial: approved.change.serial });

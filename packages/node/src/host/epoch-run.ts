@@ -5,7 +5,7 @@ import type { Digest, ReplicaId } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
 import { repliesOf } from "@destiny/core/parameters";
-import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
+import type { MemoryOrigin } from "@destiny/core/replica/base/rollback-detection";
 import { Learner } from "@destiny/core/replica/machine/learner";
 import type { Role } from "@destiny/core/replica/machine/machine-ports";
 import { learnerRoleOf } from "@destiny/core/replica/machine/machine-steps";
@@ -221,7 +221,7 @@ export class EpochRun {
     this.#checkPrepared(replica);
     await confirmSigner(configuration, disk.store, disk.signer.description.bootEpoch);
     if (this.#approvals !== undefined) this.#logAwaitedApproval();
-    const exports = new ExportServer({ configuration, store: disk.store, log, share: this.links.background });
+    const exports = new ExportServer({ configuration, store: disk.store, log, quota: this.links.background });
     const users = openRegistrar(configuration, replica, this.shared);
     this.#stopList.onStop(async () => users?.close());
     const parts = { driver, replica, port, refusals, exports, users: users?.registrar };

@@ -46,7 +46,7 @@ async function bed(isTrusted: boolean) {
   onTestFinished(() => client.close());
   const requests: Request[] = [];
   const notices = { of: (id: string) => ({ client: id, latest: 0, assigns: true }) };
-  const replica = { notices, gate: { forget: vi.fn() }, coordinatorOf: () => 0 };
+  const replica = { notices, admissionControl: { forget: vi.fn() }, coordinatorOf: () => 0 };
   const driver = {
     submit: (request: Request) => requests.push(request),
     reassign: () => undefined,
@@ -59,7 +59,16 @@ async function bed(isTrusted: boolean) {
     return local.send({ type: "plain", client, timestamp, digest, seq: 5, entry: 0, results });
   };
   const serve = (epoch = 0) => local.serve({ epoch, id: 0, replica, driver });
-  return { local, client, dialled, requests, next, execute, serve, gate: replica.gate };
+  return {
+    local,
+    client,
+    dialled,
+    requests,
+    next,
+    execute,
+    serve,
+    admissionControl: replica.admissionControl,
+  };
 }
 
 test("a trusted replica's execution answers a request, which needs no connection and no verification", async () => {
@@ -73,15 +82,15 @@ test("a trusted replica's execution answers a request, which needs no connection
   expect([local.trusts(request.client), dialled.has(0)]).toEqual([true, false]);
 });
 
-test("the gate forgets a client that closes", async () => {
-  const { client, next, execute, serve, gate } = await bed(true);
+test("admission control forgets a client that closes", async () => {
+  const { client, next, execute, serve, admissionControl } = await bed(true);
   serve();
   const reply = client.submit(OPERATION);
   const request = await next();
   execute(request);
   await reply;
   await client.close();
-  expect(gate.forget.mock.calls).toEqual([[request.client]]);
+  expect(admissionControl.forget.mock.calls).toEqual([[request.client]]);
 });
 
 test("without trust, the reply of the client's own replica does not suffice", async () => {

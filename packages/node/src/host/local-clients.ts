@@ -19,7 +19,7 @@ export interface Seat {
 export interface LocalServer extends Seat {
   readonly replica: {
     readonly notices: { of(client: Digest): Notice };
-    readonly gate: { forget(client: Digest): void };
+    readonly admissionControl: { forget(client: Digest): void };
     coordinatorOf(client: Digest): ReplicaId;
   };
   readonly driver: {
@@ -75,7 +75,7 @@ export class LocalClients {
       close: () => {
         if (!this.#isOpen(attachment)) return;
         this.#attachments.delete(user.client);
-        this.#serverOf(attachment)?.replica.gate.forget(user.client);
+        this.#serverOf(attachment)?.replica.admissionControl.forget(user.client);
       },
     };
   }

@@ -4,7 +4,10 @@ import { NEWEST_FEATURE_LEVEL } from "@destiny/core/kernel/rules";
 import { Readiness } from "@destiny/core/replica/state/members/epoch-state";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import { toHex } from "@destiny/core/wire/hex";
-import { type ApprovedChange, encodeChange } from "@destiny/core/wire/members/change";
+import {
+  type ApprovedReconfiguration,
+  encodeReconfiguration,
+} from "@destiny/core/wire/members/reconfiguration";
 import type { Admitted } from "@destiny/core/wire/members/roster";
 import type { Genesis } from "../genesis/genesis.ts";
 import { isHistoryClosed } from "../genesis/history-readers.ts";
@@ -46,7 +49,7 @@ export function idleReportOf({ hostKey, role, epoch, services }: MachineFacts): 
 /** The report of a machine that runs a replica or a learner. */
 export function reportOf(
   run: EpochRun,
-  follower: { readonly pending: ApprovedChange | null; readonly unready: string | null },
+  follower: { readonly pending: ApprovedReconfiguration | null; readonly unready: string | null },
 ): MachineReport {
   const { configuration, role, epoch, roster, standbyKey } = run;
   const { services } = run.shared;
@@ -87,13 +90,13 @@ export function publicCausesOf(epoch: Pick<Genesis, "history">, { unready, failu
  * machine does not execute commands.
  */
 export function pendingReportOf(
-  approved: ApprovedChange,
+  approved: ApprovedReconfiguration,
   readiness: readonly Readiness[] = [],
 ): PendingReport {
   const keysWith = (wanted: Readiness): string[] =>
     approved.change.required.filter((_, place) => readiness[place] === wanted).map(toHex);
   return {
-    change: Buffer.from(encodeChange(approved)).toString("base64"),
+    change: Buffer.from(encodeReconfiguration(approved)).toString("base64"),
     digest: toHex(approved.digest),
     ready: keysWith(Readiness.Ready),
     readmitted: keysWith(Readiness.Readmitted),

@@ -92,7 +92,7 @@ export class Readiness {
 
   /**
    * Whether the change requires this machine to be ready. The keys in `next/` count too, and are read each
-   * time, because the operator may have drawn them since the last check.
+   * time, because the operator may have generated them since the last check.
    */
   #isRequired(): boolean {
     const own = hostKeysIn(this.#run.configuration);
@@ -200,7 +200,7 @@ export class Readiness {
 
   /**
    * Checks that `next` names the present external signer of every member. Only a member can check this,
-   * because only a member has executed the admissions of new signers.
+   * because only a member has executed the readmissions of new signers.
    */
   #flawOfOthers(next: Genesis): string | null {
     const { role, epoch, roster } = this.#run;

@@ -50,7 +50,7 @@ export function statusOf(run: EpochRun, uptimeSeconds: number, commandsBefore: n
     clients: clients?.statistics() ?? EMPTY_CLIENT_STATISTICS,
     gate:
       driver.replica instanceof Replica
-        ? gateStatusOf(driver.replica.gate.report(), core.issuers)
+        ? gateStatusOf(driver.replica.admissionControl.report(), core.issuers)
         : undefined,
     store: disk.store.statistics(),
     disk: run.diskSpace,

@@ -83,7 +83,7 @@ export class RunningNode implements RunningReplica {
   readonly #backfillServer = new BackfillServer({
     epoch: () => this.#knownEpochs.current,
     log: () => this.#disk?.store.auditLog,
-    share: () => this.#current?.run.links.background,
+    quota: () => this.#current?.run.links.background,
   });
   readonly #steps = new MachineSteps(this.#machinePorts());
   #configuration: ReplicaConfiguration;

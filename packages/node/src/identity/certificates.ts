@@ -19,7 +19,7 @@ import { type Fingerprint, fingerprintOfPem } from "./fingerprint.ts";
 
 /** The replica that a certificate is issued for, and its host names. */
 export interface CertificateSubject {
-  /** Absent for keys that are drawn before a description gives them a number. */
+  /** Absent for keys that are generated before a description gives them a number. */
   readonly replica?: ReplicaId;
   /** The cluster's name, 1 to 64 printable characters: for people who read the certificate. */
   readonly cluster: string;

@@ -60,7 +60,7 @@ export function obstaclesOf(status: StatusReport): readonly Obstacle[] {
     disagreementObstacle,
     quorumObstacle,
     transferObstacle,
-    admissionObstacle,
+    readmissionObstacle,
     stallObstacle,
     lagObstacle,
   ].flatMap((check) => check(status) ?? []);
@@ -101,7 +101,7 @@ function transferObstacle(status: StatusReport): Obstacle | null {
   return { kind: "transfer", state, reason: `it fetches the state of slot ${seq} from its peers` };
 }
 
-function admissionObstacle({ admittedWith, awaitedApproval }: StatusReport): Obstacle | null {
+function readmissionObstacle({ admittedWith, awaitedApproval }: StatusReport): Obstacle | null {
   if (admittedWith !== null) return null;
   if (awaitedApproval) {
     const reason = "its new signer awaits the administrators' approval";

@@ -12,7 +12,7 @@ export interface StopwatchHost {
 
 /** The times of one request, or of one read, at this replica. The clock is not read for each of its calls. */
 export class CallStopwatch implements RunObserver {
-  /** When the client first asked for a permit, or else when the request arrived here, if it has. */
+  /** When the client first asked for a credit, or else when the request arrived here, if it has. */
   readonly arrivedAt: number | undefined;
   readonly createdAt: number;
   takenAt: number | undefined;

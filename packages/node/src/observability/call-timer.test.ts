@@ -106,7 +106,7 @@ test.each([CLIENT, CALLER])(
   },
 );
 
-test("a wait for a permit that has ended, or is no longer renewed, counts for no later request", () => {
+test("a wait for a credit that has ended, or is no longer renewed, counts for no later request", () => {
   const { timer, wait, serve } = scene();
   const ask = (uploadBytes: number) =>
     timer.onInquiry({ client: CLIENT, isOverdue: false, requests: [], uploadBytes });

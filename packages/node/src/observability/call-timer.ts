@@ -38,7 +38,7 @@ export class CallTimer implements RequestObserver, StopwatchHost {
   /** The requests that have no answer yet, oldest first. */
   readonly #requests = new Map<string, TimedRequest>();
   #bytes = 0;
-  /** The clients that wait for a permit. */
+  /** The clients that wait for a credit. */
   readonly #asking = new Map<ClientId, { readonly since: number; last: number }>();
 
   constructor(slow: SlowCallLog, now: () => number = () => performance.now()) {
@@ -46,7 +46,7 @@ export class CallTimer implements RequestObserver, StopwatchHost {
     this.now = now;
   }
 
-  /** The wait for a permit counts as the admission of the client's next request. */
+  /** The wait for a credit counts as the admission of the client's next request. */
   onInquiry({ client, uploadBytes }: Inquiry): void {
     if (uploadBytes === undefined) return;
     if (uploadBytes === 0) return void this.#asking.delete(client);

@@ -1,9 +1,9 @@
-import type { GateReport } from "@destiny/core/replica/intake/gate/gate-report";
+import type { AdmissionReport } from "@destiny/core/replica/intake/admission-control/admission-report";
 import { organisationIdOf } from "@destiny/core/wire/clients/user-id";
 import { toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 
-/** An organisation or a key whose calls wait at a gate, or were refused in the last one to two minutes. */
+/** An organisation or a key whose calls wait for a credit, or were refused in the last one to two minutes. */
 export interface GateAccount {
   readonly organisation?: string;
   /** Anybody may read a status, so a client's name is left to those who have the genesis. */
@@ -12,13 +12,13 @@ export interface GateAccount {
   readonly refused: number;
 }
 
-/** A replica's gate, as status reports and metrics show it. */
-export interface GateStatus extends Omit<GateReport, "accounts"> {
+/** A replica's admission control, which status reports and metrics call `gate`. */
+export interface GateStatus extends Omit<AdmissionReport, "accounts"> {
   readonly accounts: readonly GateAccount[];
 }
 
 export function gateStatusOf(
-  report: GateReport,
+  report: AdmissionReport,
   issuers: readonly { readonly organisation: string }[] = [],
 ): GateStatus {
   const names = new Map(

@@ -223,12 +223,16 @@ interface Family<T> {
 
 const GATE: Family<GateStatus> = {
   readings: [
-    ["gate_places", "Requests that the gate allows between signing and execution", ({ places }) => places],
-    ["gate_taken_places", "Places of the gate that requests and permits hold", ({ taken }) => taken],
-    ["gate_waiting_sessions", "Sessions that wait for a place", ({ waiting }) => waiting],
+    [
+      "gate_places",
+      "Credits of admission control: requests allowed between signing and execution",
+      ({ places }) => places,
+    ],
+    ["gate_taken_places", "Credits that are granted or that requests hold", ({ taken }) => taken],
+    ["gate_waiting_sessions", "Sessions that wait for a credit", ({ waiting }) => waiting],
     [
       "gate_refusals_total",
-      "Waits for a place that ended with OVERLOADED in this epoch",
+      "Waits for a credit that ended with OVERLOADED in this epoch",
       ({ refused }) => refused,
     ],
   ],

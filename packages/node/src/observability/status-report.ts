@@ -140,7 +140,7 @@ export interface StatusReport
   /** Progress of the state transfer, in pages; null if there is no transfer. */
   readonly transfer: TransferProgress | null;
   readonly clients: number;
-  /** The places for calls, and who waits for one. */
+  /** The credits for calls, and who waits for one. */
   readonly gate?: GateStatus | undefined;
   readonly queuedBytes: number;
   readonly instances: readonly InstanceStatus[];

@@ -48,7 +48,7 @@ function bytesOf(number: number): Uint8Array {
   return new Uint8Array(Buffer.alloc(3_000, `${number},`));
 }
 
-/** Checkpoint 10 has many nodes and checkpoint 20 few. The log up to 20 is history, and slot 21 is live. */
+/** Checkpoint 10 has many nodes and checkpoint 20 few. The log up to 20 is retained, and slot 21 is live. */
 async function fill(): Promise<void> {
   const store = await open(dir);
   for (const id of IDS) store.nodes.write(id, bytesOf(id));
@@ -77,7 +77,7 @@ async function expectLiveData(place: string): Promise<void> {
   expect(readdirSync(place).filter((name) => name.startsWith("compact"))).toEqual([]);
 }
 
-test("compaction gives back the space of deleted data and of history, and keeps all live data", async () => {
+test("compaction gives back the space of deleted data and of the retained log, and keeps all live data", async () => {
   await fill();
   const { bytesBefore, bytesAfter } = await compact();
   expect(bytesBefore).toBeGreaterThan(2_000_000);

@@ -4,12 +4,12 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
 import { commitCompaction, draftDirectory } from "./compaction-files.ts";
+import type { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { DataFile } from "./file/data-file.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { StoreFailure } from "./file/disk-health.ts";
 import { dataPath, logPath, METADATA_KEYS, nodesPath } from "./file/layout.ts";
 import { openingError } from "./file/opening-errors.ts";
-import type { SealedDatabase } from "./file/sealed-database.ts";
 import { type Account, accountAfter, type Change, type StoredAccount, unitOf } from "./file/unit.ts";
 import * as opening from "./opening.ts";
 import { Checkpoints } from "./state/checkpoint.ts";
@@ -38,7 +38,7 @@ export interface Compaction {
 const PIECE_BYTES = 4_194_304;
 
 /**
- * Rewrites the store of a stopped replica without free space, history and superseded checkpoints. A crash
+ * Rewrites the store of a stopped replica without free space, the retained log and superseded checkpoints. A crash
  * at any point loses nothing else.
  * @throws ConfigurationError when there is no store, or it is in use or damaged, or the disk has no room for
  * the copy
@@ -68,7 +68,7 @@ function bytesIn(dir: string): number {
   return paths.reduce((sum, path) => sum + (statSync(path, { throwIfNoEntry: false })?.size ?? 0), 0);
 }
 
-/** Drops the log's history, and returns the newest stable slot. */
+/** Drops the retained log, and returns the newest stable slot. */
 async function compactLog({ stableSeqIn, ...options }: CompactionOptions): Promise<SequenceNumber> {
   // `rewriteLog` rejects with the failure. With a segment size of 1, the new segment gets no spare room.
   const store = await Store.open({
@@ -102,7 +102,7 @@ async function writeDraft(dir: string, stable: SequenceNumber): Promise<void> {
 }
 
 async function copyStore(
-  { database, nodes }: { readonly database: SealedDatabase; readonly nodes: NodeTable },
+  { database, nodes }: { readonly database: ChecksummedDatabase; readonly nodes: NodeTable },
   dir: string,
   stable: SequenceNumber,
 ): Promise<void> {
@@ -127,11 +127,15 @@ async function copyStore(
   opening.checkDataFile(draft);
 }
 
-function valueAt(database: SealedDatabase, key: Buffer): Uint8Array {
+function valueAt(database: ChecksummedDatabase, key: Buffer): Uint8Array {
   return present(database.read(key), "a record that was listed");
 }
 
-async function copyNodes(pieces: Iterable<NodeBuffer[]>, copy: SealedDatabase, draft: string): Promise<void> {
+async function copyNodes(
+  pieces: Iterable<NodeBuffer[]>,
+  copy: ChecksummedDatabase,
+  draft: string,
+): Promise<void> {
   const file = opening.openNodes(draft);
   try {
     const places = new NodePlaces(copy);
@@ -165,12 +169,12 @@ function* readNodesInPieces(nodes: NodeTable, ids: Iterable<number>): Generator<
  * checksum.
  */
 class RecordWriter {
-  readonly #database: SealedDatabase;
+  readonly #database: ChecksummedDatabase;
   #account: Account = { keys: 0, checksum: 0 };
   #changes: Change[] = [];
   #bytes = 0;
 
-  constructor(database: SealedDatabase) {
+  constructor(database: ChecksummedDatabase) {
     this.#database = database;
   }
 

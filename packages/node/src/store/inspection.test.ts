@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { HotNodes } from "@destiny/core/state-tree/hot-nodes";
-import { Sealing } from "@destiny/core/state-tree/sealing";
 import { pagesOf, StateTree } from "@destiny/core/state-tree/state-tree";
+import { TreeHashing } from "@destiny/core/state-tree/tree-hashing";
 import { Writer } from "@destiny/core/wire/writer";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { expect, test } from "vitest";
@@ -20,7 +20,7 @@ test("an inspection reads every node of the state's tree, and names missing and 
   for (let i = 0; i < 2_000; i += 1)
     tree.put(new TextEncoder().encode(`D ${i}`), new Uint8Array(300).fill(i));
   const { root } = tree.capture();
-  new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+  new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
   const pages = [Uint8Array.of(7), new Writer(10).u32(0).u48(root.id).finish()];
   store.saveCheckpoint({
     seq: 4,

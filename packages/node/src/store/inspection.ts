@@ -11,10 +11,10 @@ import { findDamage } from "@destiny/core/state-tree/damage";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { type InspectedAuditLog, inspectAuditLog } from "./audit/audit-log-check.ts";
 import { finishCompaction } from "./compaction-files.ts";
+import type { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { DiskHealth } from "./file/disk-health.ts";
 import { logRange, METADATA_KEYS, parseLogKey, RANGES } from "./file/layout.ts";
-import type { SealedDatabase } from "./file/sealed-database.ts";
 import type { StoredAccount } from "./file/unit.ts";
 import { recoverOwnLog } from "./open-log.ts";
 import * as opening from "./opening.ts";
@@ -74,7 +74,7 @@ type SlotsBefore = (epoch: number) => SequenceNumber;
 export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () => 0): Promise<Inspection> {
   if (!existsSync(dir)) throw noStoreError(dir);
   const lock = DirectoryLock.take(dir);
-  let database: SealedDatabase | null = null;
+  let database: ChecksummedDatabase | null = null;
   try {
     finishCompaction(dir);
     if (!opening.checkDataFile(dir)) throw noStoreError(dir);
@@ -87,7 +87,7 @@ export async function inspectStore(dir: string, slotsBefore: SlotsBefore = () =>
   }
 }
 
-function inspect(database: SealedDatabase, dir: string, slotsBefore: SlotsBefore): Inspection {
+function inspect(database: ChecksummedDatabase, dir: string, slotsBefore: SlotsBefore): Inspection {
   const { cluster, replica, epoch = 0 } = opening.identityIn(database, dir);
   const damage: string[] = [];
   const historyDamage: string[] = [];
@@ -116,7 +116,7 @@ interface MeasuredRecord extends LogKey {
 
 /** The log of formats 3 and 4, in key order. */
 function* recordsInFile(
-  database: SealedDatabase,
+  database: ChecksummedDatabase,
   epoch: number,
   damage: string[],
 ): Generator<MeasuredRecord> {
@@ -174,7 +174,7 @@ function lanesOf(sorted: Iterable<MeasuredRecord>): InspectedRecords[] {
 }
 
 function inspectCheckpoint(
-  database: SealedDatabase,
+  database: ChecksummedDatabase,
   file: NodeFile,
   damage: string[],
 ): Inspection["checkpoint"] {

@@ -1,11 +1,11 @@
 import { randomInt } from "node:crypto";
 import { rmSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
+import type { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import type { DiskHealth } from "./file/disk-health.ts";
 import { dataPath, logPath, METADATA_KEYS } from "./file/layout.ts";
 import { openingError, withAdvice } from "./file/opening-errors.ts";
-import type { SealedDatabase } from "./file/sealed-database.ts";
 import { isBeyond, type LogMark, type StoredAccount } from "./file/unit.ts";
 import { DurableLog, type LogOptions } from "./log/durable-log.ts";
 import * as opening from "./opening.ts";
@@ -27,7 +27,7 @@ export interface OpenLog {
 }
 
 interface Surroundings {
-  readonly database: SealedDatabase;
+  readonly database: ChecksummedDatabase;
   readonly health: DiskHealth;
   /** The newest mark of the log that the signer remembers. */
   readonly mark: LogMark;

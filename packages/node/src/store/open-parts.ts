@@ -1,7 +1,7 @@
 import { finishCompaction } from "./compaction-files.ts";
+import type { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { DiskHealth } from "./file/disk-health.ts";
-import type { SealedDatabase } from "./file/sealed-database.ts";
 import { type OpenLog, openLog } from "./open-log.ts";
 import * as opening from "./opening.ts";
 import type { NodeFile } from "./state/node-file.ts";
@@ -10,7 +10,7 @@ import type { StoreOptions } from "./store-types.ts";
 /** The open files of a store. */
 export interface StoreParts extends OpenLog {
   readonly lock: DirectoryLock;
-  readonly database: SealedDatabase;
+  readonly database: ChecksummedDatabase;
   readonly nodeFile: NodeFile;
   readonly health: DiskHealth;
 }

@@ -6,10 +6,10 @@ import { toHex } from "@destiny/core/wire/hex";
 import { renameDurably } from "@destiny/system/files/replace-file";
 import { blockOnDisk, makeFolder, syncDirectory } from "@destiny/system/files/writing";
 import { mapBytesFor } from "./file/address-space.ts";
+import { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { DataFile, damaged } from "./file/data-file.ts";
 import { dataPath, FORMAT, keyChecksum, METADATA_KEYS, nodesPath, RANGES } from "./file/layout.ts";
 import { openingError, withAdvice } from "./file/opening-errors.ts";
-import { SealedDatabase } from "./file/sealed-database.ts";
 import { accountAfter, type Change, type LogMark, type StoredAccount, unitOf } from "./file/unit.ts";
 import { NodeFile } from "./state/node-file.ts";
 
@@ -61,7 +61,7 @@ export function prepareDirectory(dir: string): void {
 }
 
 /** Opens LMDB's file, which must have been created or checked before. */
-export function openDatabase(dir: string, readOnly = false): SealedDatabase {
+export function openDatabase(dir: string, readOnly = false): ChecksummedDatabase {
   return openFile(dataPath(dir), readOnly);
 }
 
@@ -74,13 +74,13 @@ const NEW_FILE_BYTES = 131_072;
  * Allocates the lock file, and checks the room for a new file and the address space, before LMDB maps
  * anything. A full disk or too little address space then causes an error here instead of a crash inside LMDB.
  */
-function openFile(path: string, readOnly = false): SealedDatabase {
+function openFile(path: string, readOnly = false): ChecksummedDatabase {
   return withAdvice(path, () => {
     writeFileSync(`${path}-lock`, READER_TABLE, { mode: 0o600 });
     const fileBytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     if (fileBytes === 0 && !readOnly) checkRoom(path);
     return blockOnDisk(
-      (mapBytes) => new SealedDatabase(path, { readOnly, mapBytes }),
+      (mapBytes) => new ChecksummedDatabase(path, { readOnly, mapBytes }),
       mapBytesFor(fileBytes),
     );
   });
@@ -137,7 +137,7 @@ async function writeStore(path: string, identity: Identity, mark?: LogMark): Pro
 }
 
 /** @throws ConfigurationError when the store in the directory is not this replica's */
-export function checkIdentity(database: SealedDatabase, dir: string, expected: Identity): void {
+export function checkIdentity(database: ChecksummedDatabase, dir: string, expected: Identity): void {
   const found = identityIn(database, dir);
   if (found.format < FORMAT) {
     throw new ConfigurationError(
@@ -165,7 +165,7 @@ export function checkIdentity(database: SealedDatabase, dir: string, expected: I
 }
 
 /** @throws ConfigurationError when the store has no identity record */
-export function identityIn(database: SealedDatabase, dir: string): Identity {
+export function identityIn(database: ChecksummedDatabase, dir: string): Identity {
   const found = database.readJson<Identity>(METADATA_KEYS.identity);
   if (found === undefined)
     throw damaged(dataPath(dir), "it lacks the record that names its cluster and replica");
@@ -173,7 +173,7 @@ export function identityIn(database: SealedDatabase, dir: string): Identity {
 }
 
 /** The epoch of the store's log. */
-export function epochIn(database: SealedDatabase): number {
+export function epochIn(database: ChecksummedDatabase): number {
   return database.readJson<Identity>(METADATA_KEYS.identity)?.epoch ?? 0;
 }
 
@@ -186,7 +186,7 @@ export function identityChange(identity: Identity): Change {
  * Returns the account (key count and checksum).
  * @throws ConfigurationError when the keys do not match the account: records are missing or unexpected
  */
-export function checkAccount(database: SealedDatabase, dir: string): StoredAccount {
+export function checkAccount(database: ChecksummedDatabase, dir: string): StoredAccount {
   let keys = 0;
   let checksum = 0;
   for (const { start, end } of RANGES.counted) {

@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
 import { isTreeOnDisk, rootIn } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { digestOf } from "@destiny/crypto/hash/sha256";
+import type { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { DirectoryLock } from "./file/directory-lock.ts";
 import { dataPath } from "./file/layout.ts";
-import type { SealedDatabase } from "./file/sealed-database.ts";
 import { hashedCollectionIn } from "./hashed-state.ts";
 import * as opening from "./opening.ts";
 import { Checkpoints } from "./state/checkpoint.ts";
@@ -48,7 +48,7 @@ export function linkFromScratch(file: string): Disposable & { readonly path: str
   return scratch;
 }
 
-function hashedCollectionOf(database: SealedDatabase, dir: string): string | undefined {
+function hashedCollectionOf(database: ChecksummedDatabase, dir: string): string | undefined {
   const file = opening.openNodes(dir, true);
   try {
     const nodes = readOnlyNodes(database, file);

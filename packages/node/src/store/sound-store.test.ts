@@ -3,9 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { ChecksummedDatabase, type Operation } from "./file/checksummed-database.ts";
 import { DataFile } from "./file/data-file.ts";
 import { dataPath } from "./file/layout.ts";
-import { type Operation, SealedDatabase } from "./file/sealed-database.ts";
 import { checkDataFile } from "./opening.ts";
 
 const KEYS = 120;
@@ -32,7 +32,7 @@ test("no sequence of puts and removals makes a sound file count as damaged", asy
 async function play(groups: readonly (readonly Change[])[]): Promise<void> {
   const dir = mkdtempSync(join(tmpdir(), "sound-store-"));
   try {
-    const database = new SealedDatabase(dataPath(dir), { mapBytes: 2 ** 40 });
+    const database = new ChecksummedDatabase(dataPath(dir), { mapBytes: 2 ** 40 });
     await database.commit([ACCOUNT]);
     const file = new DataFile(dataPath(dir));
     // What is removed is always there, as in a store.

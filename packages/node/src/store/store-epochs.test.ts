@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { WriteAheadLog } from "@destiny/core/log/write-ahead-log";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 import { compactStore } from "./compaction.ts";
-import { SealedDatabase } from "./file/sealed-database.ts";
+import { ChecksummedDatabase } from "./file/checksummed-database.ts";
 import { identityIn, openDatabase } from "./opening.ts";
 import type { NewCheckpoint } from "./state/checkpoint.ts";
 import { Store, type StoreOptions } from "./store.ts";
@@ -64,7 +64,7 @@ function contentOf(store: Store): unknown {
 
 const BEGUN = { epoch: 1, slots: [0], pages: ["A", "b"], live: [], served: 0 };
 
-async function onDisk<T>(read: (database: SealedDatabase) => T): Promise<T> {
+async function onDisk<T>(read: (database: ChecksummedDatabase) => T): Promise<T> {
   const database = openDatabase(dir, true);
   try {
     return read(database);
@@ -140,10 +140,10 @@ test("slot 0 can be saved in an empty store, saved again, kept, and relabelled i
 
 /** Lets the disk take `commits` more transactions and fail from then on. Returns whether it has failed. */
 function failAfter(commits: number): () => boolean {
-  const { commit } = SealedDatabase.prototype;
+  const { commit } = ChecksummedDatabase.prototype;
   let left = commits;
-  vi.spyOn(SealedDatabase.prototype, "commit").mockImplementation(function (
-    this: SealedDatabase,
+  vi.spyOn(ChecksummedDatabase.prototype, "commit").mockImplementation(function (
+    this: ChecksummedDatabase,
     operations,
   ) {
     left -= 1;

@@ -23,7 +23,7 @@ export interface StoreOptions extends LogOptions {
 
 /** The limits that a store's disk sets at present, in bytes. */
 export interface StoreLimits {
-  /** The history for peers, and the audit log. */
+  /** The retained log for peers, and the audit log. */
   readonly log: number;
   readonly audit: number;
   /** The unwritten state above which large commands wait. */
@@ -36,7 +36,7 @@ export interface StoreLimits {
 export interface StoreStatistics {
   readonly liveRecords: number;
   readonly historyBytes: number;
-  /** The size of the log's segments, with the history. */
+  /** The size of the log's segments, with the retained log. */
   readonly logBytes: number;
   readonly pendingBytes: number;
   readonly fileBytes: number;

@@ -194,7 +194,7 @@ test("a checkpoint that has to be first is durable before what is written after 
   expect(store.loadCheckpoint()?.seq).toBe(1);
 });
 
-test("a range gives what fits, the first record in any case, and history too", async () => {
+test("a range gives what fits, the first record in any case, and the retained log too", async () => {
   const store = await open();
   append(store, [1, 2, 3, 4, 5]);
   append(store, [3], 0, 2);
@@ -212,7 +212,7 @@ test("a range gives what fits, the first record in any case, and history too", a
   expect(seqs(4, 3, 1e6)).toEqual([]);
 });
 
-test("retired records are history: not live, not kept when they come late; kept kinds stay", async () => {
+test("retired records are retained: not live, not kept when they come late; kept kinds stay", async () => {
   const store = await open({ keptKinds: [9] });
   append(store, [1, 2, 3]);
   append(store, [1, 2, 3], 1);
@@ -240,7 +240,7 @@ test("retired records are history: not live, not kept when they come late; kept 
   expect(again.statistics().historyBytes).toBeGreaterThan(0);
 });
 
-test("history beyond its limit is deleted, the oldest first, also across a reopening", async () => {
+test("the retained log beyond its limit is deleted, the oldest first, also across a reopening", async () => {
   const historyBytesMax = 40 * 4_096;
   const options = { historyBytesMax, segmentBytes: 16_384 };
   let store = await open(options);
@@ -261,7 +261,7 @@ test("history beyond its limit is deleted, the oldest first, also across a reope
   expect(store.statistics().historyBytes).toBeLessThanOrEqual(historyBytesMax);
 });
 
-test("a lower limit deletes history at once, and no live record", async () => {
+test("a lower limit deletes the retained log at once, and no live record", async () => {
   const options = { historyBytesMax: 1e9, segmentBytes: 16_384 };
   const store = await open(options);
   for (let seq = 1; seq <= 20; seq += 1) {
@@ -285,7 +285,7 @@ test("the files stay flat over cycles of writing and retiring", async () => {
     await store.flush();
     sizes.push(store.statistics().fileBytes);
   }
-  // 66 MB went through; 4 MB of history and one cycle of 1.1 MB are kept.
+  // 66 MB went through; 4 MB of retained log and one cycle of 1.1 MB are kept.
   expect(Math.max(...sizes.slice(30))).toBeLessThan((sizes[20] ?? 0) + 6e6);
   expect(sizes[59]).toBeLessThan(35e6);
 });

@@ -192,7 +192,7 @@ export class Store {
   }
 
   /**
-   * Copies the live records to the end of the log, and deletes the history beyond its limit. Nothing else may
+   * Copies the live records to the end of the log, and deletes the retained log beyond its limit. Nothing else may
    * be written meanwhile.
    */
   async rewriteLog(): Promise<void> {
@@ -252,7 +252,7 @@ export class Store {
     this.#nodes.waitingBytesMax = Math.min(backlog, WAITING_BYTES_MAX);
     this.#auditLog?.limit(audit);
     try {
-      this.#log.limitHistory(log);
+      this.#log.limitRetained(log);
       if (shrinks === true) this.#parts.nodeFile.shrink();
     } catch (error) {
       this.#parts.health.fail(error);
@@ -306,7 +306,7 @@ export class Store {
 
   /**
    * Called when a checkpoint has become stable: turns each named instance's records up to its watermark into
-   * history. When the history takes more than `historyBytesMax`, its oldest records are deleted.
+   * the retained log. When the retained log takes more than `historyBytesMax`, its oldest records are deleted.
    */
   retire(watermarks: readonly Watermark[]): void {
     // A restart needs the records until the earlier checkpoints are durable.
@@ -356,7 +356,7 @@ export class Store {
     const logBytes = index.end - (index.segments[0]?.name ?? 0);
     return {
       liveRecords: index.liveMessages,
-      historyBytes: reader.historyBytes,
+      historyBytes: reader.retainedBytes,
       logBytes,
       pendingBytes: pendingBytes + this.#groupCommit.pendingBytes + this.#nodes.waitingBytes,
       fileBytes: logBytes + this.#file.bytes + this.#nodes.fileBytes,

@@ -14,7 +14,7 @@ import { Convertible, pagesOf } from "@destiny/core/service/versions/convertible
 import { DamagedStateError, HotNodes } from "@destiny/core/state-tree/hot-nodes";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { StateTree } from "@destiny/core/state-tree/state-tree";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { decodeUtf8, encodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { tryConversion } from "@destiny/runtime/determinism/guard/guarded-conversion";
@@ -42,7 +42,7 @@ async function epoch(number: number, service: ServiceId | undefined): Promise<Ge
   return number === 0 ? first : { ...first, ...later, start: { slot: 9, state: "cd".repeat(32) } };
 }
 
-function changeTo({ start: _, ...next }: Genesis): Change {
+function changeTo({ start: _, ...next }: Genesis): Reconfiguration {
   return { epoch: next.epoch ?? 0, serial: 1, description: encodeDescription(next), required: [] };
 }
 

@@ -14,7 +14,7 @@ import { Convertible } from "@destiny/core/service/versions/convertible";
 import { flawAtLevel } from "@destiny/core/service/versions/needed-rules";
 import type { ServiceVersion } from "@destiny/core/service/versions/versions";
 import type { Entries } from "@destiny/core/state-tree/entries";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { CallUpgrade } from "@destiny/runtime/conversions/call-upgrade";
 import { DataCheck } from "@destiny/runtime/conversions/data-check";
 import { checksVersion, flawOfNewVersion } from "@destiny/runtime/conversions/new-version";
@@ -291,7 +291,7 @@ export class ServiceVersions {
    * program lacks that version or is not the approved one, or the version is older than the running one.
    */
   readonly convert = (
-    { description, serial }: Change,
+    { description, serial }: Reconfiguration,
     scheduled?: PendingCommands,
     entries?: Entries,
   ): Conversion => {

@@ -1,8 +1,8 @@
 import { setMaxListeners } from "node:events";
 import { setTimeout } from "node:timers/promises";
 import { openClient } from "@destiny/client/calls/open-client";
-import { encodeChange } from "@destiny/core/wire/members/change";
-import { isClientChange } from "@destiny/node/genesis/admission";
+import { encodeReconfiguration } from "@destiny/core/wire/members/reconfiguration";
+import { isClientChange } from "@destiny/node/genesis/client-policy";
 import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
@@ -99,7 +99,7 @@ async function submit(
   const cluster = describeCluster(current);
   const client = await openClient({ cluster, seed, coordinator: "assigned", awaitReplicas: false });
   try {
-    const operation = encodeChange(approvedChangeOf(proposal));
+    const operation = encodeReconfiguration(approvedChangeOf(proposal));
     const { outcomes } = await client.submit(operation, { signal, deadlineMillis: SUBMIT_TIMEOUT_MILLIS });
     if (outcomes[0]?.ok !== true)
       throw new ChangeError("the cluster has not accepted the change: draft it again");

@@ -10,7 +10,7 @@ import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
 import { readClientKey, readReplicaKey, writeClientKey } from "@destiny/node/configuration/key-files";
 import { machineFolders } from "@destiny/node/configuration/machine-folders";
 import { FILES } from "@destiny/node/configuration/replica-files";
-import { admissionTestOf } from "@destiny/node/genesis/admission";
+import { policyTestOf } from "@destiny/node/genesis/client-policy";
 import { describeEpochs } from "@destiny/node/genesis/describe-cluster";
 import { administratorsOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
@@ -83,7 +83,7 @@ export function submitterSeed(
     clientFile,
     current: { admission },
   } = survey;
-  const admits = admissionTestOf(admission);
+  const admits = policyTestOf(admission);
   const isListed = (seed: Uint8Array): boolean => admits(publicKeyOf(seed));
   if (given !== undefined && isListed(given)) return given;
   if (admission.type === "anyone") return randomBytes(SEED_BYTES);

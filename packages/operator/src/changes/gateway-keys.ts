@@ -1,5 +1,5 @@
-import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
+import { anyoneExcept } from "@destiny/node/genesis/client-policy";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis, GenesisClientPolicy } from "@destiny/node/genesis/genesis";
 import { withIssuers } from "@destiny/node/genesis/issuers";

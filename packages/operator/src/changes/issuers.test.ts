@@ -1,9 +1,9 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { userIdOf } from "@destiny/core/wire/clients/user-id";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { digestOf, sha256 } from "@destiny/crypto/hash/sha256";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
-import { isClientChange } from "@destiny/node/genesis/admission";
+import { isClientChange } from "@destiny/node/genesis/client-policy";
 import { decodeDescription, encodeDescription } from "@destiny/node/genesis/description";
 import type { IssuingKeys } from "@destiny/node/genesis/genesis";
 import { ISSUERS_MAX } from "@destiny/node/genesis/issuers";
@@ -121,7 +121,7 @@ test("other changes and a restore keep the issuers", async () => {
 test("a user loses its leases with its organisation's issuer, and not with a list of keys", () => {
   const open = surveyAfter(survey, draftNext(survey, { type: "clients", change: { type: "admit-anyone" } }));
   const lossBy = (before: typeof survey, intent: Intent) => {
-    const change = { description: encodeDescription(draftNext(before, intent)) } as Change;
+    const change = { description: encodeDescription(draftNext(before, intent)) } as Reconfiguration;
     return clientChangesAfter(before.current)(change)?.lossOf(userIdOf("acme", "ann", digestOf));
   };
   expect([lossBy(survey, having({})), lossBy(open, having({}))]).toEqual(["admission", "admission"]);

@@ -1,4 +1,4 @@
-import { isClientChange } from "@destiny/node/genesis/admission";
+import { isClientChange } from "@destiny/node/genesis/client-policy";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { checkHistory } from "@destiny/node/genesis/history-readers";
 import { makeCard, makeSurvey } from "@destiny/testkit/node/drafts";

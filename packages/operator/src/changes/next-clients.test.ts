@@ -3,8 +3,8 @@ import { present } from "@destiny/core/kernel/invariant";
 import { KEY_VALUE, KeyValue } from "@destiny/core/key-value/key-value";
 import { withState } from "@destiny/core/service/interface/with-state";
 import { publicKeyOf } from "@destiny/crypto/signatures/hex-keys";
-import { admissionTestOf, isClientChange } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
+import { isClientChange, policyTestOf } from "@destiny/node/genesis/client-policy";
 import { decodeDescription, encodeDescription } from "@destiny/node/genesis/description";
 import { parseGenesis } from "@destiny/node/genesis/read-genesis";
 import { ServiceVersions } from "@destiny/node/versions/service-versions";
@@ -219,7 +219,7 @@ test.each([
   const replicas = next.replicas.map((each) => (each.id === 0 ? { ...each, gatewayKey: CAROL } : each));
   const replaced = surveyAfter(before, withGateways(before.current, { ...next, replicas }));
   const { admission } = survey === open ? replaced.current : draft(replaced, { type: "admit-anyone" });
-  expect([old, CAROL].map(admissionTestOf(admission))).toEqual([false, true]);
+  expect([old, CAROL].map(policyTestOf(admission))).toEqual([false, true]);
 });
 
 test("a restored cluster that admits anyone refuses the named keys of old gateways and removed clients", async () => {

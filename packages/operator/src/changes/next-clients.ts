@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { ANYONE } from "@destiny/node/genesis/access-rules";
-import { admissionTestOf, anyoneExcept } from "@destiny/node/genesis/admission";
 import { mergeNames, namesIn, withNames } from "@destiny/node/genesis/client-names";
+import { anyoneExcept, policyTestOf } from "@destiny/node/genesis/client-policy";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type {
   ClientNames,
@@ -52,7 +52,7 @@ export function nextClients(epochs: readonly Genesis[], current: Genesis, intent
   const known = namesIn(current.admission);
   if ([...namesIn(admission)].some((name) => !known.has(name))) checkIssuerNames(admission);
   checkSomeClientStays(current, admission);
-  const admits = admissionTestOf(admission);
+  const admits = policyTestOf(admission);
   const access = current.access
     ?.map((rule) => ({ ...rule, clients: rule.clients.filter((key) => key === ANYONE || admits(key)) }))
     .filter(({ clients }) => clients.length > 0);
@@ -108,7 +108,7 @@ function checkRemovable(epochs: readonly Genesis[], current: Genesis, named: Rea
     );
   }
   // A mistyped id must not look like a removal that has succeeded.
-  const admits = admissionTestOf(current.admission);
+  const admits = policyTestOf(current.admission);
   const former = new Set(keysOfKind(keysOver([...epochs, current]), "client", "gateway"));
   const unknown = [...named].find((key) => !admits(key) && !former.has(key));
   if (unknown === undefined) return;
@@ -131,7 +131,7 @@ function checkedRules(current: Genesis, rules: Clients["access"]): Clients["acce
   const unordered = (each: Clients["access"]) =>
     each?.map((rule) => ({ ...rule, clients: new Set(rule.clients) }));
   if (isDeepStrictEqual(unordered(rules), unordered(current.access))) return current.access;
-  const admits = admissionTestOf(current.admission);
+  const admits = policyTestOf(current.admission);
   const outside = rules?.flatMap(({ clients }) => clients).find((key) => key !== ANYONE && !admits(key));
   if (outside === undefined) return rules;
   throw new ConfigurationError(

@@ -1,7 +1,10 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/clients/client-checks";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
-import { type ApprovedChange, digestOfChange } from "@destiny/core/wire/members/change";
+import {
+  type ApprovedReconfiguration,
+  digestOfReconfiguration,
+} from "@destiny/core/wire/members/reconfiguration";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { isValidHexSignature, publicKeyOf, signInHex } from "@destiny/crypto/signatures/hex-keys";
 import { decodeDescription, encodeDescription } from "@destiny/node/genesis/description";
@@ -28,12 +31,18 @@ export interface Proposal extends Pick<Raise, "keptOpen"> {
 }
 
 /** The proposal as the core orders it. */
-export function approvedChangeOf({ epoch, serial, next, required, approvals }: Proposal): ApprovedChange {
+export function approvedChangeOf({
+  epoch,
+  serial,
+  next,
+  required,
+  approvals,
+}: Proposal): ApprovedReconfiguration {
   const description = next === null ? new Uint8Array(0) : encodeDescription(next);
   const change = { epoch, serial, description, required: required.map(digestOfHex) };
   return {
     change,
-    digest: digestOfChange(change, digestOf),
+    digest: digestOfReconfiguration(change, digestOf),
     approvals: approvals.map(({ key, signature }) => ({
       key: digestOfHex(key),
       signature: fromHex(signature),
@@ -46,7 +55,7 @@ export function approvedChangeOf({ epoch, serial, next, required, approvals }: P
  * The inverse of {@link approvedChangeOf}. Throws {@link ConfigurationError} if this version cannot read the
  * description.
  */
-export function proposalOf(cluster: string, { change, approvals }: ApprovedChange): Proposal {
+export function proposalOf(cluster: string, { change, approvals }: ApprovedReconfiguration): Proposal {
   const { epoch, serial, description, required } = change;
   return {
     cluster,

@@ -70,7 +70,7 @@ test.each<[string, number, Partial<Seat>]>([
   expect(() => checkProposal(survey, proposal)).toThrow(`does not name the signer of replica ${position}`);
 });
 
-test("a change that was drafted before an admission does not bring the replaced signer back", () => {
+test("a change that was drafted before a readmission does not bring the replaced signer back", () => {
   const proposal = propose(survey, draftNext(survey, removal), {});
   expect(() => checkProposal({ ...survey, signers: [readmitted(signerCard)] }, proposal)).toThrow(
     "draft it again",

@@ -6,7 +6,7 @@ import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { present } from "@destiny/core/kernel/invariant";
 import { decodeJson } from "@destiny/core/service/values/canonical-json";
 import { toHex } from "@destiny/core/wire/hex";
-import { readChange } from "@destiny/core/wire/members/change";
+import { readReconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { Reader } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { CLUSTER_FILES } from "@destiny/node/configuration/cluster-files";
@@ -218,7 +218,8 @@ function agreedSurvey(
       : { replicas: described.replicas, addressConflicts: [] };
   const current = { ...described, replicas, ...(described.format === 1 && { identity: cluster }) };
   const change =
-    agreed.pending && readChange(new Reader(Buffer.from(agreed.pending.change, "base64").subarray(1)));
+    agreed.pending &&
+    readReconfiguration(new Reader(Buffer.from(agreed.pending.change, "base64").subarray(1)));
   return {
     clientFile: found.clientFile,
     cluster,

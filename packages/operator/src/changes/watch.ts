@@ -2,7 +2,7 @@ import { setTimeout } from "node:timers/promises";
 import { EpochChain } from "@destiny/client/epochs/epoch-chain";
 import type { MachineReport } from "@destiny/client/epochs/epoch-messages";
 import { toHex } from "@destiny/core/wire/hex";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { faultsOfGenesis } from "@destiny/node/genesis/check-genesis";
 import { describeCluster } from "@destiny/node/genesis/describe-cluster";
 import { genesisAfter } from "@destiny/node/genesis/description";
@@ -62,7 +62,7 @@ export async function awaitEnd(
 }
 
 /** The error for a proposal whose epoch has begun with the change `begun` instead. */
-function tooLateError({ next, serial }: Proposal, begun: Change): ChangeError {
+function tooLateError({ next, serial }: Proposal, begun: Reconfiguration): ChangeError {
   if (next === null && begun.serial < serial) return lateCancellationError(begun.epoch);
   return new ChangeError(`too late: another change has begun epoch ${begun.epoch}`);
 }
@@ -158,7 +158,7 @@ export function judgeRound(
   const pendings = informed.flatMap(({ pending }) => (pending?.digest === digest ? pending : []));
   if (next === null || pendings.length === 0) return "unseen";
 
-  // One member's word must not hide the member that everybody waits for.
+  // One member's statement must not hide the member that everybody waits for.
   const isAgreed = (list: "ready" | "readmitted", key: string): boolean =>
     pendings.filter((pending) => pending[list].includes(key)).length >= oneCorrect;
   const ready = required.filter((key) => isAgreed("ready", key));

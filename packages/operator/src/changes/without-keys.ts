@@ -1,7 +1,7 @@
 // How a key of each kind leaves a description, in a retirement and in a restore.
 
-import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
+import { anyoneExcept } from "@destiny/node/genesis/client-policy";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { auditorServersFor, chooseHistory, historyOf } from "@destiny/node/genesis/history-readers";
 import { issuersOf, withIssuers } from "@destiny/node/genesis/issuers";

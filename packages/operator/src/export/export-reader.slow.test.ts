@@ -1,8 +1,8 @@
 import { Readable } from "node:stream";
 import { MemoryNodes } from "@destiny/core/state-tree/node-store";
 import { toHex } from "@destiny/core/wire/hex";
-import { APPROVED_CHANGE } from "@destiny/core/wire/members/change";
 import { encodeHandover, type Handover, handoverClaim } from "@destiny/core/wire/members/handover";
+import { APPROVED_RECONFIGURATION } from "@destiny/core/wire/members/reconfiguration";
 import { encodeRoster, GENESIS_ROSTER } from "@destiny/core/wire/members/roster";
 import { exportStatement } from "@destiny/core/wire/statement";
 import { Writer } from "@destiny/core/wire/writer";
@@ -193,7 +193,7 @@ test("a header with countless handovers is refused before they are decoded", asy
 
 test("the state after an epoch's end belongs to the next version of the service", async () => {
   const page = new Writer().raw(encodeRoster(GENESIS_ROSTER)).u32(1).u48(64);
-  APPROVED_CHANGE.write((await upgrade()).approved, page);
+  APPROVED_RECONFIGURATION.write((await upgrade()).approved, page);
   const tree = treeOf(50, undefined, page.raw(Uint8Array.of(1, 1, 1)).finish());
   const bytes = bytesOf(await bed.header(tree), tree);
   for (const isPreview of [false, true])

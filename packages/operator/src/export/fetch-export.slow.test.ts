@@ -8,7 +8,7 @@ import type { VerifiedReply } from "@destiny/client/proofs/verified-reply";
 import { encodeFrame, STATE_KINDS } from "@destiny/core/frames";
 import { ROOT } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import { BackgroundShare } from "@destiny/core/link/background-share";
+import { BackgroundQuota } from "@destiny/core/link/background-quota";
 import { savedTree } from "@destiny/core/replica/checkpoints/forms/tree-form";
 import { toHex } from "@destiny/core/wire/hex";
 import { MessageKind } from "@destiny/core/wire/peers/messages";
@@ -19,7 +19,7 @@ import { Answer, encodeRequest } from "@destiny/node/host/export/export-protocol
 import { EXPORTS_MAX, ExportServer } from "@destiny/node/host/export/export-server";
 import { Store } from "@destiny/node/store/store";
 import { EXPORT_PROTOCOL } from "@destiny/node/transport/clients/options";
-import { bytesOf, ExportBed, type SealedTree, treeOf } from "@destiny/testkit/node/export-bed";
+import { bytesOf, ExportBed, type HashedTree, treeOf } from "@destiny/testkit/node/export-bed";
 import { expect, onTestFinished, test } from "vitest";
 import type { ExportFacts } from "./export-reader.ts";
 import { type FetchExportOptions, fetchExport } from "./fetch-export.ts";
@@ -30,7 +30,7 @@ type Serve = (socket: TLSSocket) => void;
 class Scene {
   readonly lines: string[] = [];
   readonly links = { areSaturated: false };
-  readonly share = new BackgroundShare(this.links);
+  readonly quota = new BackgroundQuota(this.links);
   readonly bed: ExportBed;
   readonly store: Store;
   readonly server: ExportServer;
@@ -40,7 +40,7 @@ class Scene {
     this.bed = bed;
     this.store = store;
     const configuration = present(bed.replicas[0], "a replica");
-    this.server = new ExportServer({ configuration, store, share: this.share, log: () => undefined });
+    this.server = new ExportServer({ configuration, store, quota: this.quota, log: () => undefined });
   }
 
   static async open(): Promise<Scene> {
@@ -64,7 +64,7 @@ class Scene {
   }
 
   /** Saves a stable checkpoint that shares no node with earlier ones, and keeps none of them. */
-  async checkpoint(seq: number, values: number): Promise<SealedTree> {
+  async checkpoint(seq: number, values: number): Promise<HashedTree> {
     const { store } = this;
     const dropped = Array.from({ length: store.nodes.end - 1 }, (_, index) => index + 1);
     const tree = treeOf(values, store.nodes);
@@ -182,7 +182,7 @@ test("a host key gets nothing from a cluster that has administrators", async () 
   await expect(fetched).rejects.toThrow(/^the key is not an administrator's/);
 });
 
-test("an export waits for its share while the links are saturated, and ends when they are not", async () => {
+test("an export waits for its quota while the links are saturated, and ends when they are not", async () => {
   const scene = await Scene.open();
   await scene.checkpoint(128, 3_000);
   scene.links.areSaturated = true;
@@ -192,7 +192,7 @@ test("an export waits for its share while the links are saturated, and ends when
     scene.honest(socket);
   };
   const fetched = scene.fetch([serve, serve, serve]);
-  await expect.poll(() => served !== undefined && !scene.share.allows(served)).toBe(true);
+  await expect.poll(() => served !== undefined && !scene.quota.allows(served)).toBe(true);
   await setTimeout(100);
   expect(served?.writableEnded).toBe(false);
   scene.links.areSaturated = false;
@@ -209,7 +209,7 @@ test("a former administrator gets no export", async () => {
     const server = new ExportServer({
       configuration,
       store: scene.store,
-      share: scene.share,
+      quota: scene.quota,
       log: () => undefined,
     });
     onTestFinished(() => server.close());

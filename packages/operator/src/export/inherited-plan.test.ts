@@ -31,7 +31,7 @@ const terms = (from: ReturnType<typeof exportOf>, chosen: RestoreDecisions = {})
 const withLater = (changes: Partial<Genesis>) => exportOf(old, { ...old, epoch: 1, ...changes });
 const knowing = (later: object) => ({ ...exportOf(old), later: { ...exportOf(old).later, ...later } });
 
-test("a restored cluster differs from the exported one only in the keys that it draws", async () => {
+test("a restored cluster differs from the exported one only in the keys that it generates", async () => {
   const settingsOf = ({ replicas, schemes, admission, ...rest }: Genesis) => ({
     ...rest,
     size: replicas.length,

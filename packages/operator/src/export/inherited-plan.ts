@@ -40,7 +40,7 @@ const INHERITANCES: Record<keyof Genesis, Inheritance | null> = {
   // The only administrator's key may be lost or stolen, and whoever restores a cluster alone sees all its keys anyway.
   administrators: (old, { administrators = severalAdministratorsOf(old) }) => ({ administrators }),
   admission: (old, chosen) => ({
-    admission: chosen.admission ?? admissionOf(old, chosen.access ?? portableAccessRules(old)),
+    admission: chosen.admission ?? clientPolicyOf(old, chosen.access ?? portableAccessRules(old)),
     clientNames: mergeNames(old.admission.names, chosen.clientNames),
     issuers: { ...old.admission.issuers, ...chosen.issuers },
     removedClients: excludedAfter(old),
@@ -79,7 +79,7 @@ function schemesOf(
  * The admitted clients of the new cluster. The old gateways' keys are dropped, because they lie on the lost
  * machines. A gateway's key that an access rule still names is kept.
  */
-function admissionOf(old: Genesis, access: readonly GenesisAccessRule[] = []): ClusterPlan["admission"] {
+function clientPolicyOf(old: Genesis, access: readonly GenesisAccessRule[] = []): ClusterPlan["admission"] {
   const { admission } = old;
   if (admission.type === "anyone") return "anyone";
   const dropped = new Set(keysOfKind(keysIn(old), "gateway"));

@@ -8,8 +8,8 @@ import { unlessFailing } from "@destiny/core/kernel/thrown";
 import { handoverFile, hasHandover, readHandover } from "@destiny/node/configuration/chain-files";
 import { machineFolders } from "@destiny/node/configuration/machine-folders";
 import { FILES } from "@destiny/node/configuration/replica-files";
-import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
+import { policyTestOf } from "@destiny/node/genesis/client-policy";
 import type { Genesis, GenesisClientPolicy } from "@destiny/node/genesis/genesis";
 import { historyOf, isHistoryClosed } from "@destiny/node/genesis/history-readers";
 import { issuersOf, withIssuers } from "@destiny/node/genesis/issuers";
@@ -143,9 +143,9 @@ export function withLaterChanges(old: Genesis, later: readonly Genesis[]): Genes
 function clientsAfter(old: Genesis, rest: GenesisClientPolicy, last: Genesis): GenesisClientPolicy {
   const { names: before = {} } = old.admission;
   const { names: after = {} } = last.admission;
-  const isAdmitted = admissionTestOf(last.admission);
+  const isAdmitted = policyTestOf(last.admission);
   const inForce = (genesis: Genesis): string[] =>
-    keysOfKind(keysIn(genesis), "client").filter(admissionTestOf(genesis.admission));
+    keysOfKind(keysIn(genesis), "client").filter(policyTestOf(genesis.admission));
   const replaced = new Set(inForce(old).flatMap((key) => (isAdmitted(key) ? [] : (before[key] ?? []))));
   const successors = inForce(last).filter((key) => replaced.has(after[key] ?? ""));
   const named = new Set([...Object.keys(before), ...successors]);

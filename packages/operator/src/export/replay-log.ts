@@ -71,7 +71,7 @@ export async function replayLog(
     await recover(lone.replica, genesis, store);
     lone.replica.start();
     slot = Math.max(slot, slotsBefore + lone.replica.status().executed);
-    const root = lone.seal();
+    const root = lone.hashTree();
     refuseAfterOverflow();
     return { slot, tree: { nodes: store.nodes, root } };
   } finally {
@@ -115,7 +115,7 @@ class LoneReplica {
    * Forces a checkpoint of the present state, which the orderer normally asks for, under a slot number that
    * no real checkpoint has. Returns the node number of the tree's root.
    */
-  seal(): number {
+  hashTree(): number {
     const seq = this.replica.status().executed + UNREACHED_SLOTS;
     present(this.#superior, "an ordering").checkpoint(seq, new Uint8Array(0));
     while (this.#savedCheckpoint?.seq !== seq) this.replica.expire(ROOT, TAKING_TIMER);

@@ -20,7 +20,7 @@ import { doubtAboutKeys } from "./restore-decisions.ts";
 /** The most clients without an owner that one warning names. */
 const UNOWNED_SHOWN_MAX = 20;
 
-/** Whether a restore takes keys of this kind from the export. It draws the others anew, or gets them from cards. */
+/** Whether a restore takes keys of this kind from the export. It generates the others anew, or gets them from cards. */
 const IS_INHERITED: Record<KeyKind, boolean> = {
   certificate: false,
   host: false,

@@ -53,7 +53,7 @@ export async function createOrganisation(
 
 /**
  * Makes the keys of an organisation that runs no replica, and returns the path of its card. No administrator's
- * key is drawn, because that key could export all data. Throws {@link ConfigurationError}.
+ * key is generated, because that key could export all data. Throws {@link ConfigurationError}.
  */
 export async function createWithoutReplica(
   plan: ExistingKeys & { readonly cluster: string },

@@ -117,7 +117,7 @@ test("a genesis that leaves out an organisation is not accepted", async () => {
   );
 });
 
-test("the administrator's key is never drawn into the replica's folder", async () => {
+test("the administrator's key is never generated into the replica's folder", async () => {
   const directory = bed.fresh();
   await expect(createOrganisation({ directory, host: "a" }, "A", join(directory, "keys"))).rejects.toThrow(
     "separate folders",

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { present } from "@destiny/core/kernel/invariant";
 import { toHex } from "@destiny/core/wire/hex";
-import type { Change } from "@destiny/core/wire/members/change";
-import { admissionTestOf, isClientChange } from "@destiny/node/genesis/admission";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
+import { isClientChange, policyTestOf } from "@destiny/node/genesis/client-policy";
 import { encodeDescription } from "@destiny/node/genesis/description";
 import { digestOfHex } from "@destiny/node/genesis/epoch";
 import { clusterOf, type Genesis } from "@destiny/node/genesis/genesis";
@@ -62,7 +62,7 @@ function change(intents: readonly Intent[], first = genesis) {
     epochs.push(next);
     expect(isInForce(epochs, next, intent)).toBe(true);
   }
-  const facts = clientChangesAfter(current)({ description: encodeDescription(next) } as Change);
+  const facts = clientChangesAfter(current)({ description: encodeDescription(next) } as Reconfiguration);
   return { next, facts, text: textOf(current, next) };
 }
 
@@ -167,7 +167,7 @@ test("a retirement also takes later machines and keys, ends their leases, and wa
 test("where anyone is admitted, a retirement excludes each key", () => {
   const { next, text } = change([{ type: "clients", change: { type: "admit-anyone" } }, RETIRE]);
   const keys = [...Object.values(b.keys).flat(), b.machine?.gatewayKey ?? ""];
-  expect(keys.filter(admissionTestOf(next.admission))).toEqual([]);
+  expect(keys.filter(policyTestOf(next.admission))).toEqual([]);
   expect(text).toContain("can draw a new key");
 });
 

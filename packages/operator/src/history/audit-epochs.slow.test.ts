@@ -14,14 +14,14 @@ import { type Claim, statementOf } from "@destiny/core/wire/claim";
 import { subjectOf } from "@destiny/core/wire/clients/read-messages";
 import { Request } from "@destiny/core/wire/clients/request";
 import { toHex } from "@destiny/core/wire/hex";
-import {
-  type ApprovedChange,
-  changeOf,
-  digestOfChange,
-  encodeChange,
-} from "@destiny/core/wire/members/change";
 import { encodeHandover, type Handover, handoverClaim } from "@destiny/core/wire/members/handover";
 import { readyFields } from "@destiny/core/wire/members/ready";
+import {
+  type ApprovedReconfiguration,
+  digestOfReconfiguration,
+  encodeReconfiguration,
+  reconfigurationOf,
+} from "@destiny/core/wire/members/reconfiguration";
 import { encodeBatch } from "@destiny/core/wire/peers/batch";
 import { toDigest } from "@destiny/core/wire/reader";
 import { approvalStatement, requestStatement } from "@destiny/core/wire/statement";
@@ -124,7 +124,7 @@ function replicaOf(epoch: Genesis, saved?: Uint8Array[], { open, convert } = ser
     const request = Request.create(fields, digestOf, (of) =>
       KEY.sign(requestStatement(preambleOf(genesis), of)),
     );
-    for (const each of [request, ...(changeOf(request)?.approvals ?? [])]) each.valid = true;
+    for (const each of [request, ...(reconfigurationOf(request)?.approvals ?? [])]) each.valid = true;
     const delivery = { seq, entry: 0, coordinator: 0, value: encodeBatch([request], digestOf) };
     recorder.onExecuted(delivery, state.executor.execute(delivery)?.root ?? null);
     recorder.onCheckpoint(seq, Uint8Array.of(seq));
@@ -134,10 +134,10 @@ function replicaOf(epoch: Genesis, saved?: Uint8Array[], { open, convert } = ser
   };
 }
 
-function changeTo(next: Genesis, edit = (bytes: Uint8Array) => bytes): ApprovedChange {
+function changeTo(next: Genesis, edit = (bytes: Uint8Array) => bytes): ApprovedReconfiguration {
   const description = edit(encodeDescription({ ...next, identity: toHex(clusterOf(genesis)), epoch: 1 }));
   const change = { epoch: 1, serial: 1, description, required: [CLIENT] };
-  const digest = digestOfChange(change, digestOf);
+  const digest = digestOfReconfiguration(change, digestOf);
   const signature = KEY.sign(approvalStatement(preambleOf(genesis), digest));
   return { change, digest, approvals: [{ key: CLIENT, signature, valid: null }] };
 }
@@ -156,7 +156,7 @@ beforeAll(async () => {
   const approved = changeTo(second);
   const before = replicaOf(genesis);
   before(1, request(1, commandOf("a")));
-  before(2, request(2, encodeChange(approved)));
+  before(2, request(2, encodeReconfiguration(approved)));
   const { tree, pages } = before(3, readyFields(CLIENT, { epoch: 1, serial: 1, change: approved.digest }));
   finalRoot = tree.id;
   handover = await signed({ slot: 3, state: present(tree.digest, "a digest"), approved });
@@ -212,7 +212,7 @@ test("a conversion by doubtful code is no finding, and a failed conversion needs
   onTestFinished(() => void Object.assign(slots, recorded));
   const { approved } = handover;
   const execute = replicaOf(genesis, undefined, { ...services(), convert: () => false });
-  execute(1, { client: CLIENT, timestamp: 1, operations: [encodeChange(approved)] });
+  execute(1, { client: CLIENT, timestamp: 1, operations: [encodeReconfiguration(approved)] });
   execute(2, readyFields(CLIENT, { epoch: 1, serial: 1, change: approved.digest }));
   execute(3, { client: CLIENT, timestamp: 2, operations: [commandOf("a")] });
   await follow([[0, 3, 0]], null);
@@ -421,7 +421,7 @@ async function recordRaise(): Promise<{ raise: Handover; root: number }> {
   const approved = changeTo(present(members[1], "members").genesis, withLaterLevel);
   const execute = replicaOf(genesis);
   execute(1, { client: CLIENT, timestamp: 1, operations: [commandOf("a")] });
-  execute(2, { client: CLIENT, timestamp: 2, operations: [encodeChange(approved)] });
+  execute(2, { client: CLIENT, timestamp: 2, operations: [encodeReconfiguration(approved)] });
   const { tree } = execute(3, readyFields(CLIENT, { epoch: 1, serial: 1, change: approved.digest }));
   slots[4] = Buffer.concat(frameOf(Uint8Array.of(4, 0, 0, 0, 0, 0, 200)));
   return {

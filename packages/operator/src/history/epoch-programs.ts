@@ -165,7 +165,7 @@ export class EpochPrograms {
     else if (file !== undefined) this.#unallowed.set(name, { ...file, epoch });
   }
 
-  /** Without an approved digest, the user's word counts that the named program is that version's code. */
+  /** Without an approved digest, the program that the user names is taken as that version's code. */
   #isGivenFor(epoch: Genesis): boolean {
     const { programDigest } = epoch;
     const { program: file } = this.#choice;

@@ -1,6 +1,6 @@
 import type { SequenceNumber } from "@destiny/core/kernel/ids";
 import { present } from "@destiny/core/kernel/invariant";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { requestsOf } from "@destiny/core/wire/peers/batch";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { handoverFile } from "@destiny/node/configuration/chain-files";
@@ -24,11 +24,11 @@ export interface AuditedServices extends Pick<ServiceVersions, "open" | "convert
   /** Loads the code of consecutive epochs. Throws `ConfigurationError` if some is missing, is not allowed or needs the bridge. */
   prepare?(...epochs: readonly Genesis[]): Promise<void>;
   /** As `prepare`, for a pending change. Returns false if its code is not at hand. */
-  prepareChange?(change: Change): Promise<boolean>;
+  prepareChange?(change: Reconfiguration): Promise<boolean>;
   /** The genesis with its founding data, for a replay from the first slot. Throws `ConfigurationError` without that data. */
   founded?(genesis: Genesis): Genesis;
   /** Whether the code that a change brings into force is missing. */
-  lacks?(change: Change): boolean;
+  lacks?(change: Reconfiguration): boolean;
   /** Why the open epoch may have run other code than at the replicas, with advice; null if it has not. */
   doubt?(): string | null;
 }
@@ -201,7 +201,7 @@ export class EpochReplay {
     if (finalSlot !== slot)
       return finding(`in slot ${slot}, but the executed history ends in slot ${finalSlot}`);
     if (change !== approved.digest) return finding("with another change than the executed history");
-    return this.replay.seal() === state ? null : finding("with another state than the executed history");
+    return this.replay.hashTree() === state ? null : finding("with another state than the executed history");
   }
 
   #enterNextEpoch(): void {

@@ -68,9 +68,9 @@ export class Replay {
     return this.#state;
   }
 
-  /** The root of the tree at the last checkpoint, or after {@link seal}. */
+  /** The root of the tree at the last checkpoint, or after {@link hashTree}. */
   get rootId(): number {
-    return present(this.#treeForm.saved?.id, "a sealed tree");
+    return present(this.#treeForm.saved?.id, "a hashed tree");
   }
 
   get commands(): number {
@@ -103,12 +103,12 @@ export class Replay {
   }
 
   /** Writes all changes to the tree, and returns the tree's digest. */
-  seal(): Digest {
+  hashTree(): Digest {
     this.#rootWith(EMPTY_ORDERER_PART);
-    return present(this.#treeForm.saved?.digest ?? undefined, "a sealed tree");
+    return present(this.#treeForm.saved?.digest ?? undefined, "a hashed tree");
   }
 
-  /** Begins the next epoch on the tree that {@link seal} has written. */
+  /** Begins the next epoch on the tree that {@link hashTree} has written. */
   enter(options: ReplayOptions): void {
     const { rootId } = this;
     this.#commandsBefore = this.commands;

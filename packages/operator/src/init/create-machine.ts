@@ -97,7 +97,7 @@ async function writeMachine(folder: string, plan: MachinePlan): Promise<MemberCa
 }
 
 /**
- * Draws a member's keys for `rotate` into `next/` of its folder, with its present addresses. Keys that are
+ * Generates a member's keys for `rotate` into `next/` of its folder, with its present addresses. Keys that are
  * already there are kept and returned, because a pending change may name them. Throws
  * {@link ConfigurationError}.
  */

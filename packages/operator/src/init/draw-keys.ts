@@ -44,7 +44,7 @@ interface ShareKeyPair {
 export interface MachineOwner {
   /** The public key of the organisation's administrator, in lower-case hex. */
   readonly administrator?: string | undefined;
-  /** The key of the organisation's auditor is drawn into the replica's folder. */
+  /** The key of the organisation's auditor is generated into the replica's folder. */
   readonly organisation?: Omit<Organisation, "auditor"> | undefined;
 }
 
@@ -59,7 +59,7 @@ export interface KeyPlan {
     readonly fast: SchemeKind | undefined;
   };
   readonly addresses: MemberAddresses;
-  /** The card of an external signer. Without one, the keys of an embedded signer are drawn. */
+  /** The card of an external signer. Without one, the keys of an embedded signer are generated. */
   readonly signer?: SignerCard | undefined;
 }
 
@@ -67,7 +67,7 @@ type SchemeKind = SchemeKeys["kind"];
 type SignerEntry = Pick<MemberCard, "signer" | "commitKey">;
 
 /**
- * Draws all keys of one member of the cluster that `genesis` describes, and writes them and their card into
+ * Generates all keys of one member of the cluster that `genesis` describes, and writes them and their card into
  * an existing folder. Throws {@link ConfigurationError} if the cluster cannot take new keys.
  */
 export async function drawKeys(
@@ -95,7 +95,7 @@ export async function drawKeys(
 }
 
 /**
- * Draws the keys of one machine, and writes them and their card into an existing folder. Throws
+ * Generates the keys of one machine, and writes them and their card into an existing folder. Throws
  * {@link ConfigurationError}.
  */
 export async function drawCard(folder: string, order: KeyPlan): Promise<MemberCard> {
@@ -158,7 +158,7 @@ async function drawShareKeys(
   const { kinds, signer } = order;
   let backend: BlsBackend | undefined;
   const bls = (): BlsBackend => (backend ??= openBls(() => undefined));
-  // For a scheme with a threshold key, a multi-signature key is drawn: the scheme becomes a multi-signature
+  // For a scheme with a threshold key, a multi-signature key is generated: the scheme becomes a multi-signature
   // when the members change.
   const draw = (kind: SchemeKind): ShareKeyPair => {
     if (kind !== "list") {
@@ -226,12 +226,12 @@ export interface KeyPair {
   readonly publicKey: string;
 }
 
-/** Draws an Ed25519 key. */
+/** Generates an Ed25519 key. */
 export function drawKeyPair(): KeyPair {
   return generateListKey(randomBytes);
 }
 
-/** Draws the boot epoch of a new embedded signer. */
+/** Generates the boot epoch of a new embedded signer. */
 export function drawBootEpoch(): number {
   return randomBytes(BOOT_EPOCH_BYTES).readUIntBE(0, BOOT_EPOCH_BYTES);
 }

@@ -1,8 +1,8 @@
 import type { Parameters } from "@destiny/core/parameters";
 import type { ServiceId } from "@destiny/core/service/interface/service";
 import type { Json } from "@destiny/core/service/values/canonical-json";
-import { anyoneExcept } from "@destiny/node/genesis/admission";
 import { withNames } from "@destiny/node/genesis/client-names";
+import { anyoneExcept } from "@destiny/node/genesis/client-policy";
 import { foundingTermsOf } from "@destiny/node/genesis/founding-data";
 import {
   type ClientNames,

@@ -73,12 +73,12 @@ export interface ClusterPlan extends ClusterTerms {
   readonly origins?: readonly string[] | undefined;
   /** With `false`, the HTTP gateways also execute the plain requests of anybody. By default they only relay. */
   readonly relayOnly?: boolean | undefined;
-  /** For a cluster on one machine: draws a token into the cluster's folder, with which all gateways execute plain requests. */
+  /** For a cluster on one machine: generates a token into the cluster's folder, with which all gateways execute plain requests. */
   readonly drawsToken?: boolean | undefined;
-  /** For a cluster on one machine: draws a sealing key for each name into the cluster's folder. */
+  /** For a cluster on one machine: generates a sealing key for each name into the cluster's folder. */
   readonly drawsSealingKeys?: boolean | undefined;
   /**
-   * The public keys that approve changes, and how many of them must. If absent, one key is drawn and written
+   * The public keys that approve changes, and how many of them must. If absent, one key is generated and written
    * to `admin.key`.
    */
   readonly administrators?: Genesis["administrators"];
@@ -300,7 +300,7 @@ function replicaFolderName(id: number): string {
   return `replica-${id}`;
 }
 
-/** Draws a key into the folder for each name of the genesis, up to the limit. Issuers come first. */
+/** Generates a key into the folder for each name of the genesis, up to the limit. Issuers come first. */
 async function withLocalSealingKeys(genesis: Genesis, directory: string): Promise<Genesis> {
   const { issuers, names } = genesis.admission;
   const owners = [...new Set([...namesIn({ issuers }), ...namesIn({ names })])].slice(0, SEALING_KEYS_MAX);

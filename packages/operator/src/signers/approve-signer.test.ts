@@ -76,7 +76,7 @@ test.each<[string, Partial<ReplacementRequest>]>([
   ["meets no policy", { policyPath: "policy.json" }],
 ])("refused: %s", (words, changes) => expect(approve(changes)).rejects.toThrow(words));
 
-test("a protocol without admissions is told to rotate", async () => {
+test("a protocol without readmissions is told to rotate", async () => {
   const byzantine = withExternalSigners(
     await makeSurvey({ administrators, protocol: "dqpbft", replicas: 4 }),
     [lost],

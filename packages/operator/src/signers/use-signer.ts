@@ -23,7 +23,7 @@ export interface UsedSigner {
   readonly cardPath: string;
   /** The replica's number; null if the card belongs to keys that are not in force yet. */
   readonly member: number | null;
-  /** The merged approvals that were stored beside the card; null if the signer needs no admission. */
+  /** The merged approvals that were stored beside the card; null if the signer needs no readmission. */
   readonly approvals: ApprovalFile | null;
 }
 
@@ -54,7 +54,7 @@ export function useSigner(
   if (namesSigner(seat, card)) {
     const cardPath = writeCard(directory, card);
     // Keep the approvals if they are for this signer: a replica that is behind needs them until it has
-    // executed the signer's admission.
+    // executed the signer's readmission.
     if (readIfValid(approvalsPath, readApprovalFile)?.bootEpoch !== card.bootEpoch)
       rmSync(approvalsPath, { force: true });
     return { cardPath, member: seat.member, approvals: null };

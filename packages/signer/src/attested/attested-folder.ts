@@ -74,7 +74,7 @@ export function readAttestedBinding(directory: string, bootEpoch: number): HostB
   }));
 }
 
-/** Every start draws another boot epoch, so a signer never reads the binding of an earlier start. */
+/** Every start generates another boot epoch, so a signer never reads the binding of an earlier start. */
 function bindingPath(directory: string, bootEpoch: number): string {
   return join(directory, `binding-${bootEpoch}.json`);
 }

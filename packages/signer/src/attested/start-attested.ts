@@ -21,7 +21,7 @@ import { openMemorySigner } from "./memory-signer.ts";
 const POLL_MILLIS = 100;
 
 /**
- * `start --attested`: draws a new identity, publishes its card and evidence, waits for a binding, and serves
+ * `start --attested`: generates a new identity, publishes its card and evidence, waits for a binding, and serves
  * until SIGTERM.
  */
 export async function startAttested(

@@ -13,7 +13,7 @@ const ED25519_OID: Uint8Array = Uint8Array.of(43, 101, 112);
 const COMMON_NAME_OID: Uint8Array = Uint8Array.of(85, 4, 3);
 
 /**
- * Draws an Ed25519 key with a self-signed certificate (RFC 5280, RFC 8410). The host pins the certificate, so
+ * Generates an Ed25519 key with a self-signed certificate (RFC 5280, RFC 8410). The host pins the certificate, so
  * it never expires.
  */
 export function drawTlsIdentity(): TlsIdentity {

@@ -39,7 +39,7 @@ export interface SignerKey {
   readonly identitySeed: string;
 }
 
-/** The part of a key that is drawn, and does not depend on a cluster. */
+/** The part of a key that is generated, and does not depend on a cluster. */
 export type SignerSecrets = Pick<SignerKey, "bootEpoch" | "scheme" | "shareSecret" | "identitySeed">;
 
 /**
@@ -109,7 +109,7 @@ export function secretsIn(fields: Shape): SignerSecrets {
   };
 }
 
-/** Draws the secrets of a new identity. Throws `ConfigurationError` if the scheme needs a dealer. */
+/** Generates the secrets of a new identity. Throws `ConfigurationError` if the scheme needs a dealer. */
 export function drawSecrets(scheme: SchemeKind, cryptography: SignerCryptography): SignerSecrets {
   return {
     bootEpoch: randomBytes(EPOCH_BYTES).readUIntBE(0, EPOCH_BYTES),

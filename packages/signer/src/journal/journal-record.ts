@@ -101,7 +101,7 @@ export function encodeRecord(place: RecordPlace, entry: CounterEntry): Uint8Arra
     .u48(entry.old.view)
     .u48(entry.old.seq)
     .digest(entry.message);
-  return sealed(record);
+  return withTrailer(record);
 }
 
 /** Slots that a kept record takes. */
@@ -116,11 +116,11 @@ export function encodeKept(place: RecordPlace, record: KeptRecord): Uint8Array {
   const body = new Writer(slots).u48(place.epoch).u48(place.index).u48(place.group);
   body.u8(KEPT).u48(run).u48(position).u32(bytes.length).u32(checksumOf(bytes));
   encodeContent(bytes, slots.subarray(RECORD_BYTES));
-  return sealed(slots);
+  return withTrailer(slots);
 }
 
 /** Ends the first slot with its checksum and its marker. */
-function sealed(slots: Uint8Array): Uint8Array {
+function withTrailer(slots: Uint8Array): Uint8Array {
   const end = RECORD_BYTES - 1 - CRC_BYTES;
   new Writer(slots.subarray(end)).u32(crc32(slots.subarray(0, end))).u8(MARKER);
   return slots;
@@ -168,10 +168,10 @@ export function withChecksum(bytes: Uint8Array): Uint8Array {
 }
 
 /** Verifies and strips the trailing CRC-32. Throws `DecodeError` on a mismatch. */
-export function checked(sealed: Uint8Array): Uint8Array {
-  const length = sealed.length - CRC_BYTES;
-  const view = new DataView(sealed.buffer, sealed.byteOffset, sealed.length);
-  const bytes = sealed.subarray(0, length);
+export function checked(checksummed: Uint8Array): Uint8Array {
+  const length = checksummed.length - CRC_BYTES;
+  const view = new DataView(checksummed.buffer, checksummed.byteOffset, checksummed.length);
+  const bytes = checksummed.subarray(0, length);
   if (view.getUint32(length, true) !== crc32(bytes)) throw new DecodeError("a checksum does not match");
   return bytes;
 }

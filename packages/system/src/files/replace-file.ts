@@ -5,7 +5,7 @@ import { basename, dirname, join } from "node:path";
 import { syncDirectory, syncNow } from "./writing.ts";
 
 /**
- * Writes a file durably. A crash leaves the old content or the new content. Each call has a draft of its own,
+ * Writes a file durably. A crash leaves the old content or the new content. Each call has a temporary file of its own,
  * so several processes may replace one file at once, and the write follows no link that somebody has planted.
  */
 export function replaceFile(path: string, content: string | Uint8Array, mode = 0o644): void {

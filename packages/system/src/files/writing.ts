@@ -39,7 +39,7 @@ const SYNC_BYTES = 1_048_576;
 const ZEROES: Uint8Array = new Uint8Array(FILL_BYTES);
 const writeTo = promisify(write);
 
-/** A failing disk can leave ever more deleted drafts in {@link failures}. */
+/** A failing disk can leave ever more deleted temporary files in {@link failures}. */
 const FAILURES_MAX = 4_096;
 /** The error of each file whose sync has failed, by {@link identityOf}, the oldest first. */
 const failures = new Map<string, unknown>();

@@ -1,14 +1,14 @@
 import type { Digest, SequenceNumber } from "@destiny/core/kernel/ids";
 import type { Request } from "@destiny/core/wire/clients/request";
 import type { Approval } from "@destiny/core/wire/members/approval";
-import {
-  type ApprovedChange,
-  type Change,
-  changeOf,
-  digestOfChange,
-} from "@destiny/core/wire/members/change";
 import type { Epoch } from "@destiny/core/wire/members/handover";
 import { readyOf } from "@destiny/core/wire/members/ready";
+import {
+  type ApprovedReconfiguration,
+  digestOfReconfiguration,
+  type Reconfiguration,
+  reconfigurationOf,
+} from "@destiny/core/wire/members/reconfiguration";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { Tally } from "../../run/tally.ts";
 
@@ -18,7 +18,7 @@ export interface ModelEpochOptions {
   /** Whether the approval's key has really signed this digest. */
   readonly isSigned: (approval: Approval, change: Digest) => boolean;
   /** Converts the model's data. Returns false if the conversion fails. */
-  readonly convert: (change: Change) => boolean;
+  readonly convert: (change: Reconfiguration) => boolean;
   readonly tally: Tally;
 }
 
@@ -29,7 +29,7 @@ export class ModelEpoch {
   readonly removed: ReadonlySet<Digest>;
   /** The digests of the accepted changes, cancellations included. */
   readonly accepted: Digest[] = [];
-  pending: ApprovedChange | null = null;
+  pending: ApprovedReconfiguration | null = null;
   /** Whether a required member was readmitted, so that the pending change never takes effect. */
   isBlocked = false;
   /** Counted from the genesis; null before the end. */
@@ -49,7 +49,7 @@ export class ModelEpoch {
 
   /** Executes the request if it is a change that the epoch accepts now. Returns whether it is one. */
   takeChange(request: Request): boolean {
-    const approved = changeOf(request);
+    const approved = reconfigurationOf(request);
     if (approved === null) return false;
     const isAccepted = this.#accepts(approved);
     this.#options.tally.add(isAccepted ? "accepted proposals" : "refused proposals");
@@ -95,13 +95,13 @@ export class ModelEpoch {
     return length;
   }
 
-  #accepts({ change, digest, approvals }: ApprovedChange): boolean {
+  #accepts({ change, digest, approvals }: ApprovedReconfiguration): boolean {
     const { epoch, isSigned } = this.#options;
     const { keys, threshold } = epoch.administrators;
     const approvers = keys.filter((key) =>
       approvals.some((each) => each.key === key && isSigned(each, digest)),
     );
     const isNext = change.epoch === epoch.number + 1 && change.serial === this.accepted.length + 1;
-    return isNext && approvers.length >= threshold && digest === digestOfChange(change, digestOf);
+    return isNext && approvers.length >= threshold && digest === digestOfReconfiguration(change, digestOf);
   }
 }

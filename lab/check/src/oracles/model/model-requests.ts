@@ -6,7 +6,7 @@ import type { Request } from "@destiny/core/wire/clients/request";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { EntryWork } from "../../harness/observed-work.ts";
 import { MALFORMED, type ModelStore, REFUSED } from "./model-store.ts";
-import { ModelTurns } from "./model-turns.ts";
+import { ModelWorkLimiter } from "./model-work-limiter.ts";
 
 const NO_ROOM = encodeOutcome({
   ok: false,
@@ -28,7 +28,7 @@ export interface ModelRun {
 
 /** Runs the operations of requests on the store, as far as the time and the turns of their identities allow. */
 export class ModelRequests {
-  readonly turns: ModelTurns = new ModelTurns();
+  readonly workLimiter: ModelWorkLimiter = new ModelWorkLimiter();
   /** The work in the present entry; undefined if the cluster has no limits on work. */
   work: EntryWork | undefined;
   readonly #store: ModelStore;
@@ -42,13 +42,13 @@ export class ModelRequests {
   proceed(run: ModelRun, time: Time, freeWork = 0): "time" | "turn" | null {
     const { request, results, places } = run;
     const { identity, operations } = request;
-    const allowance = this.work === undefined ? Number.POSITIVE_INFINITY : this.turns.begin(identity);
+    const allowance = this.work === undefined ? Number.POSITIVE_INFINITY : this.workLimiter.begin(identity);
     let awaited: "time" | "turn" | null = null;
     let units = 0;
     for (const operation of operations.slice(results.length)) {
       if (allowance <= 0 || units >= allowance + freeWork) {
         awaited = "turn";
-        this.turns.waiting.add(identity);
+        this.workLimiter.waiting.add(identity);
         break;
       }
       const result = this.#execute(operation, identity, time);
@@ -61,7 +61,7 @@ export class ModelRequests {
       places.push(this.#operations);
       this.#operations += 1;
     }
-    if (units > freeWork) this.turns.charge(identity, units - freeWork);
+    if (units > freeWork) this.workLimiter.charge(identity, units - freeWork);
     return awaited;
   }
 

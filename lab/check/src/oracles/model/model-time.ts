@@ -183,7 +183,7 @@ export class ModelTime {
   }
 
   get #wantsRoundWithoutTime(): boolean {
-    return this.#requests.turns.wantsRound || this.#isMoving;
+    return this.#requests.workLimiter.wantsRound || this.#isMoving;
   }
 
   /** Whether the scheduled commands need a round at this reading. */
@@ -252,17 +252,17 @@ export class ModelTime {
   /** Ends an entry, which `replica` has executed first. Returns the deferred requests that end in the entry. */
   endEntry(replica: ReplicaId): readonly ModelRun[] {
     this.#isRoundNew = false;
-    const { turns } = this.#requests;
+    const { workLimiter } = this.#requests;
     const hasRoundEnded = this.#endRound();
     if (hasRoundEnded) this.#isMoving &&= this.#options.isMoving?.(replica) === true;
-    turns.repay(hasRoundEnded);
+    workLimiter.refill(hasRoundEnded);
     const ended: ModelRun[] = [];
     for (const waiting of hasRoundEnded ? [...this.#waiting] : [])
-      if (!turns.waiting.has(waiting.request.identity)) this.#resume(waiting, ended);
-    turns.giveTurns((identity) => {
+      if (!workLimiter.waiting.has(waiting.request.identity)) this.#resume(waiting, ended);
+    workLimiter.serveRoundRobin((identity) => {
       this.counts["work turns"] += 1;
       for (const waiting of this.#waiting.filter(({ request }) => request.identity === identity))
-        if (!turns.waiting.has(identity)) this.#resume(waiting, ended);
+        if (!workLimiter.waiting.has(identity)) this.#resume(waiting, ended);
     });
     return ended;
   }
@@ -299,7 +299,7 @@ export class ModelTime {
 
   /** Enough readings end a round without a time if turns or the move need it, and nothing needs the time. */
   #acceptsDisagreement(): boolean {
-    const hasTurns = this.#requests.turns.waiting.size > 0;
+    const hasTurns = this.#requests.workLimiter.waiting.size > 0;
     if (this.#readings.size < this.#options.readingsNeeded) return false;
     if (!(hasTurns || this.#wantsRoundWithoutTime)) return false;
     if (this.#waiting.some(({ hasAsked }) => hasAsked || !hasTurns)) return false;

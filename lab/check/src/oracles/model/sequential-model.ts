@@ -3,15 +3,15 @@ import { type Level, rulesOf } from "@destiny/core/kernel/rules";
 import { identityOf } from "@destiny/core/wire/clients/client-id";
 import type { Reply } from "@destiny/core/wire/clients/reply";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { admissionOf, digestOfReplacement } from "@destiny/core/wire/members/admission";
 import type { Approval } from "@destiny/core/wire/members/approval";
+import { digestOfReplacement, readmissionOf } from "@destiny/core/wire/members/readmission";
 import { requestsOf } from "@destiny/core/wire/peers/batch";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import type { ObservedWork } from "../../harness/observed-work.ts";
 import type { Observer } from "../../harness/observer.ts";
 import type { PlayedService } from "../../harness/played-service.ts";
 import type { LogEntry } from "../global-log.ts";
-import type { AdmissionRequest, Memberships } from "../memberships.ts";
+import type { Memberships, ReadmissionRequest } from "../memberships.ts";
 import { u48, viewOf } from "../resources/read-bytes.ts";
 import { demand } from "../violation.ts";
 import { ModelClients } from "./model-clients.ts";
@@ -20,7 +20,7 @@ import type { ModelRun } from "./model-requests.ts";
 import { MALFORMED, ModelStore } from "./model-store.ts";
 import { ModelTime, type ModelTimeOptions } from "./model-time.ts";
 
-/** First byte of the operation that asks for an admission. */
+/** First byte of the operation that asks for a readmission. */
 const ADMIT = 2;
 const ACCEPTED = Uint8Array.of(0);
 /**
@@ -178,14 +178,14 @@ export class SequentialModel implements Observer {
     const last = Math.max(client.last, this.time.lastDeferred(request.client));
     if (request.timestamp <= last || !this.#isInRange(request.client, request.timestamp)) return;
     const host = members?.hostOf(request.client) ?? null;
-    const admission = host === null ? null : readAdmission(request, this.#options);
-    // Any coordinator may propose an admission.
-    if (admission === null && !this.#isInTurn(batch, request, last)) return;
+    const readmission = host === null ? null : readReadmission(request, this.#options);
+    // Any coordinator may propose a readmission.
+    if (readmission === null && !this.#isInTurn(batch, request, last)) return;
     this.#demandGenuine(batch, request);
     if (epoch?.takeChange(request) === true)
       return this.#end(batch, { request, results: [ACCEPTED], places: [] });
-    if (host === null || admission === null) return this.#endAll(batch, this.time.run(request));
-    this.#end(batch, { request, results: [this.#admit(host, admission, request, batch.seq)], places: [] });
+    if (host === null || readmission === null) return this.#endAll(batch, this.time.run(request));
+    this.#end(batch, { request, results: [this.#admit(host, readmission, request, batch.seq)], places: [] });
   }
 
   /**
@@ -201,9 +201,9 @@ export class SequentialModel implements Observer {
     return !this.#options.partitioned() || this.#coordinatorOf(client) === batch.coordinator;
   }
 
-  #admit(host: ReplicaId, admission: AdmissionRequest, { client }: Request, seq: number): Uint8Array {
+  #admit(host: ReplicaId, readmission: ReadmissionRequest, { client }: Request, seq: number): Uint8Array {
     const { members, epoch } = this.#options;
-    if (members?.execute(host, admission, seq) !== true) return MALFORMED;
+    if (members?.execute(host, readmission, seq) !== true) return MALFORMED;
     epoch?.onReadmitted(client);
     return ACCEPTED;
   }
@@ -251,19 +251,19 @@ export class SequentialModel implements Observer {
 }
 
 /**
- * An admission, read by hand: whose, of which epoch before and which now (hybster.md 10.1). Null if it is
+ * A readmission, read by hand: whose, of which epoch before and which now (hybster.md 10.1). Null if it is
  * another request.
  */
-function readAdmission(
+function readReadmission(
   request: Request,
   { members, isApproval }: SequentialModelOptions,
-): AdmissionRequest | null {
+): ReadmissionRequest | null {
   const [operation] = request.operations;
-  const admission = admissionOf(request);
-  if (admission === null || operation?.[0] !== ADMIT) return null;
+  const readmission = readmissionOf(request);
+  if (readmission === null || operation?.[0] !== ADMIT) return null;
   const at = viewOf(operation);
-  const valid = admission.valid === true;
-  const { approved, subsystem } = admission;
+  const valid = readmission.valid === true;
+  const { approved, subsystem } = readmission;
   const predecessor = u48(at, 3);
   const approvers = approved?.approvals.flatMap((approval) => {
     const replacement = { hostKey: request.client, predecessor, subsystem, evidence: approved.evidence };

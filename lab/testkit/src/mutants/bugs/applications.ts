@@ -136,8 +136,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "answers a read at an old etcd revision with the newest keys",
     source: "docs/design.md#the-key-value-store",
     file: "packages/core/src/key-value/key-reader.ts",
-    find: "if (revision === history.revision) return",
-    replace: "if (revision <= history.revision) return",
+    find: "if (revision === revisionLog.revision) return",
+    replace: "if (revision <= revisionLog.revision) return",
     oracle: "S11 reply",
   },
   "applications-half-a-transaction": {

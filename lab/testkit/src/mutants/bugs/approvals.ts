@@ -1,12 +1,12 @@
 import { type PlantedBug, plant } from "../planted-bug.ts";
 
 const MEMBERSHIP = "packages/core/src/replica/state/members/membership.ts";
-const ADMISSION = "packages/core/src/wire/members/admission.ts";
+const ADMISSION = "packages/core/src/wire/members/readmission.ts";
 const APPROVAL = "packages/core/src/wire/members/approval.ts";
 const CLIENT_CHECKS = "packages/core/src/wire/clients/client-checks.ts";
 const CHECK_GENESIS = "packages/node/src/genesis/check-genesis.ts";
 const SUBSYSTEMS = "packages/node/src/host/setup/subsystems.ts";
-const RULES = "packages/node/src/host/signer/signer-admission.test.ts";
+const RULES = "packages/node/src/host/signer/signer-readmission.test.ts";
 const INTRUDER = "lab/check/src/byzantine/intruder.slow.test.ts";
 const source = "docs/design.md#readmission";
 
@@ -22,12 +22,12 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "admits an external signer at its host's word",
     source,
     file: MEMBERSHIP,
-    find: " && this.#hasApproval(admission, key);",
+    find: " && this.#hasApproval(readmission, key);",
     replace: ";",
     test: [INTRUDER, "with approvals, the intruder's signer is refused"],
   },
   "signer-approvals-not-sent": {
-    title: "a replica asks for the admission of its new signer without the approvals",
+    title: "a replica asks for the readmission of its new signer without the approvals",
     source,
     file: "packages/core/src/replica/epochs/readmission.ts",
     find: ", identities.approved);",
@@ -35,7 +35,7 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     test: [INTRUDER, "a lost external signer is replaced"],
   },
   "signer-approvals-optional": {
-    title: "admits an external signer whose admission has no approvals at all",
+    title: "admits an external signer whose readmission has no approvals at all",
     source,
     file: MEMBERSHIP,
     find: "if (approved === null || administrators === undefined) return false;",
@@ -43,7 +43,7 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     test: [RULES, "no approvals"],
   },
   "signer-approval-any-digest": {
-    title: "does not compare the approved digest with the admission",
+    title: "does not compare the approved digest with the readmission",
     source,
     file: MEMBERSHIP,
     find: "approved.digest === digest && ",
@@ -85,8 +85,8 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     source,
     file: CLIENT_CHECKS,
     find: "if (approved === null) return;",
-    replace: "if (approved === null || admission.valid !== null) return;",
-    test: ["packages/core/src/wire/members/admission.test.ts", "every approval is checked once"],
+    replace: "if (approved === null || readmission.valid !== null) return;",
+    test: ["packages/core/src/wire/members/readmission.test.ts", "every approval is checked once"],
   },
   "signer-approval-any-replica": leavesOut("replica", ".digest(replacement.hostKey)"),
   "signer-approval-any-predecessor": leavesOut("predecessor", ".u48(replacement.predecessor)"),
@@ -96,15 +96,15 @@ export const APPROVAL_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "signer-approval-any-tier": leavesOut("tier", ".u8(tier)"),
   "signer-approval-any-report": leavesOut("report", ".digest(replacement.evidence)"),
   "signer-approvals-known-everywhere": {
-    title: "without external signers, executes an admission with approvals otherwise than released versions",
+    title: "without external signers, executes a readmission with approvals otherwise than released versions",
     source,
     file: MEMBERSHIP,
     find: "some(({ isExternal }) => isExternal)",
     replace: "some(() => true)",
-    test: [RULES, "without external signers, an admission with approvals"],
+    test: [RULES, "without external signers, a readmission with approvals"],
   },
   "signer-embedded-with-approvals": {
-    title: "admits an embedded signer whose admission has approvals",
+    title: "admits an embedded signer whose readmission has approvals",
     source,
     file: MEMBERSHIP,
     find: "!== true) return approved === null;",

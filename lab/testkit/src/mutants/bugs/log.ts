@@ -90,8 +90,8 @@ export const LOG_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "deletes segments by the history's limit alone",
     source,
     file: LOG,
-    find: "Math.min(opening.replayFrom, this.reader.historyStart)",
-    replace: "this.reader.historyStart",
+    find: "Math.min(opening.replayFrom, this.reader.retainedStart)",
+    replace: "this.reader.retainedStart",
   },
   "log-retires-kept-records": {
     title: "a watermark also retires views and anchors",

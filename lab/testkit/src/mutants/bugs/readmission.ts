@@ -28,14 +28,14 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     test: [MEMBERSHIP_TEST, "a restart does not replace the logged roster"],
   },
   "readmission-base-before": {
-    title: "a new identity departs on a base of the configuration before its admission",
+    title: "a new identity departs on a base of the configuration before its readmission",
     source: "hybster.md 14, re-admission with a base in g",
     file: `${TRUSTED}/validity.ts`,
     find: "if (viewChange.base < validityRules.oldestBase(viewChange.sender, viewChange.to)) return false;",
     test: [TWO_IDENTITIES, "a new identity cannot hide a decision that"],
   },
   "readmission-by-order-number": {
-    title: "keys change where the admission stands in the order, whatever view a certificate is of",
+    title: "keys change where the readmission stands in the order, whatever view a certificate is of",
     source: "hybster.md 14, re-admission by order number",
     file: KEY_TABLES,
     find: "return configurationOf(view, this.#options.identities.length);",
@@ -44,7 +44,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     test: ["packages/node/src/host/driver/key-tables.test.ts", "a claim is certified by the identity"],
   },
   "readmission-unsealed": {
-    title: "nobody leaves the configuration before an admission",
+    title: "nobody leaves the configuration before a readmission",
     source: "hybster.md 10.1, why sound (b)",
     file: "packages/core/src/agreement/shared/configurations.ts",
     find: "if (configurationOf(view, faults.n) >= executed) return null;",
@@ -53,7 +53,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
   },
   "readmission-too-few-seals": {
     title: "opens a view on fewer than f + 1 departures",
-    source: "hybster.md 14, re-admission with fewer than f + 1 seals",
+    source: "hybster.md 14, re-admission with fewer than f + 1 fences",
     file: `${TRUSTED}/checks.ts`,
     find: "senders.size !== faults.oneCorrect",
     replace: "senders.size > faults.oneCorrect",
@@ -93,7 +93,7 @@ export const READMISSION_BUGS: readonly PlantedBug[] = plant("single-linear-hybs
     test: [MEMBERSHIP_TEST, "an identity is never revived"],
   },
   "readmission-table-too-early": {
-    title: "keeps the digest of a key table that it was asked for before the admission",
+    title: "keeps the digest of a key table that it was asked for before the readmission",
     source:
       "a real bug of this program: a forged step of a ViewChange left its receiver alone with a wrong table",
     file: MEMBERSHIP,

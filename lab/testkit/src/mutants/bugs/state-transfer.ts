@@ -54,10 +54,10 @@ export const STATE_TRANSFER_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
   "digest-of-before": {
     title: "gives a changed part of the state's tree the digest that it had before",
     source: "dqbft.md 5, a checkpoint's digest says what the state is",
-    file: "packages/core/src/state-tree/sealing.ts",
+    file: "packages/core/src/state-tree/tree-hashing.ts",
     find: "if (node.digest !== null) return 1;",
     replace: "if (node.digest !== null || node.depth > 8) return 1;",
-    test: ["packages/core/src/state-tree/level-9/state-tree.slow.test.ts", "a seal costs what has changed"],
+    test: ["packages/core/src/state-tree/level-9/state-tree.slow.test.ts", "hashing costs what has changed"],
   },
   "checkpoint-of-later": {
     title: "writes into pages of the state's tree that a checkpoint is being taken of",

@@ -81,7 +81,7 @@ interface KeysOptions extends ExposureOptions {
   readonly json?: true;
 }
 
-/** `destiny keys`: draws the keys of a new machine, or the next keys of a member. */
+/** `destiny keys`: generates the keys of a new machine, or the next keys of a member. */
 export function keysCommand(): Command {
   return new Command("keys")
     .description(

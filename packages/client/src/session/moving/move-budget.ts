@@ -30,7 +30,7 @@ export class MoveBudget {
     this.#spentAt = now;
   }
 
-  /** Called when another gate is full too. After f such gates the cluster is overloaded, and a search only adds load. */
+  /** Called when another replica has no credit either. After f such replicas the cluster is overloaded, and a search only adds load. */
   slowDown(): void {
     this.#slowdown = SLOWDOWN_MAX;
   }

@@ -3,7 +3,7 @@ import type { Micros, ReplicaId } from "@destiny/core/kernel/ids";
 import { Random } from "@destiny/core/kernel/random";
 import type { Ranking } from "../../ranking/ranking.ts";
 import type { Submission } from "../requests/submission.ts";
-import type { Permits } from "../sending/permits.ts";
+import type { Credits } from "../sending/credits.ts";
 import type { RequestSender, SessionParts } from "../sending/request-sender.ts";
 import { Stopwatch } from "../sending/stopwatch.ts";
 import { MoveBudget } from "./move-budget.ts";
@@ -14,32 +14,32 @@ const NEVER = Number.POSITIVE_INFINITY;
 const RETRIES = { usual: 2.5, staying: 4 };
 /** A move sends the requests in flight again, so a client waits up to this much longer for each of their bytes. */
 const MICROS_PER_BYTE = 200;
-/** A client without a choice signs without a permit after one to two times this multiple of `retryMaxMicros`. */
+/** A client without a choice signs without a credit after one to two times this multiple of `retryMaxMicros`. */
 const STARVATION = 3;
 
 interface MoveParts extends SessionParts {
   readonly ranking: Ranking;
   readonly sender: RequestSender;
-  readonly permits: Permits;
+  readonly credits: Credits;
 }
 
 /**
  * The rule for leaving a coordinator (docs/design.md#admission-control). A client whose coordinator is gone looks for
  * another one at once, and one whose call waits does so for a token. It dials one candidate, and moves when that
- * candidate's gate has given it a place. Where clients cannot choose, it turns to all replicas instead.
+ * candidate has given it a credit. Where clients cannot choose, it turns to all replicas instead.
  */
 export class Moves {
   readonly preferences: Preferences;
-  /** The replica at whose gate the client asks for a move. Only this class changes it. */
+  /** The replica that the client asks for a credit in order to move there. Only this class changes it. */
   candidate: ReplicaId | null = null;
   /** Whether the client would leave a linked coordinator, and has found no other. Only this class changes it. */
   lacksCandidate = false;
   readonly #parts: MoveParts;
   readonly #budget: MoveBudget;
   readonly #replyWait: Stopwatch;
-  readonly #gateWait: Stopwatch;
-  /** The part of that wait since the gate's last answer. */
-  readonly #gateSilence: Stopwatch;
+  readonly #creditWait: Stopwatch;
+  /** The part of that wait since the replica's last answer. */
+  readonly #creditSilence: Stopwatch;
   /** A number that differs among clients, and a factor from 1 to 2 that follows from it. */
   #seed: number;
   readonly #jitter: number;
@@ -60,8 +60,8 @@ export class Moves {
     ];
     this.#parts = parts;
     this.#replyWait = new Stopwatch(port);
-    this.#gateWait = new Stopwatch(port);
-    this.#gateSilence = new Stopwatch(port);
+    this.#creditWait = new Stopwatch(port);
+    this.#creditSilence = new Stopwatch(port);
     this.#seed = 256 * high + low;
     this.#jitter = 1 + high / 256;
     this.#budget = new MoveBudget(options.faults.f, Math.ceil(options.retryMaxMicros * this.#jitter));
@@ -80,17 +80,17 @@ export class Moves {
 
   /** Makes the move for which the new coordinator is ready. Runs before requests are signed. */
   complete(now: Micros): void {
-    const { coordination, permits, submissions, sender } = this.#parts;
+    const { coordination, credits, submissions, sender } = this.#parts;
     const { candidate } = this;
     const preferred = this.preferences.take(now) ?? this.#next;
     if (preferred !== null) this.#moveByChoice(preferred);
-    if (candidate === null || candidate !== this.candidate || !permits.isGranted(candidate)) return;
+    if (candidate === null || candidate !== this.candidate || !credits.isGranted(candidate)) return;
     if (!this.#isCandidate(candidate) || !this.#isWaiting) return;
     this.#leave(now);
     // Nonces come from the clock, which may have been set back since the last assignment that has executed.
     if (coordination.hasTriedAllReplicas) this.#parts.signer.timestamps.leap();
     this.#moveTo(candidate);
-    if (submissions.underWay) permits.use(now);
+    if (submissions.underWay) credits.use(now);
     if (!coordination.offersChoice(candidate)) sender.askAll();
   }
 
@@ -122,7 +122,7 @@ export class Moves {
       this.restart();
     }
     // A wait that is reason for a search must not cause a trial too.
-    const hasQueued = submission.heldMicros > this.#gatePatience(submission.bytes);
+    const hasQueued = submission.heldMicros > this.#creditPatience(submission.bytes);
     if (this.#next === null && !hasQueued)
       this.preferences.answered(since, submissions.bytesInFlight, now, batchLength);
   }
@@ -132,7 +132,7 @@ export class Moves {
     if (
       this.candidate !== null &&
       now < this.#refundUntil &&
-      !this.#parts.permits.hasAnswered(this.candidate)
+      !this.#parts.credits.hasAnswered(this.candidate)
     )
       this.#budget.refund();
     this.lacksCandidate = false;
@@ -148,25 +148,25 @@ export class Moves {
 
   /** Called when a call has missed its deadline. A coordinator that sends other bytes must not fail the next one too. */
   onExpired(): void {
-    for (const wait of [this.#replyWait, this.#gateWait, this.#gateSilence]) wait.excuseNothing();
+    for (const wait of [this.#replyWait, this.#creditWait, this.#creditSilence]) wait.excuseNothing();
   }
 
   /** Gives the coordinator its whole time again. */
   restart(): void {
     this.candidate = null;
     this.#replyWait.reset();
-    this.#gateWait.reset();
-    this.#gateSilence.reset();
+    this.#creditWait.reset();
+    this.#creditSilence.reset();
   }
 
   #runStopwatches(now: Micros): void {
-    const { submissions, permits, coordination } = this.#parts;
-    const isAtGate = permits.wanted > 0 && !submissions.underWay;
+    const { submissions, credits, coordination } = this.#parts;
+    const awaitsCredit = credits.wanted > 0 && !submissions.underWay;
     this.#replyWait.run(submissions.underWay, now);
-    this.#gateWait.run(isAtGate, now);
-    if (submissions.underWay || permits.hasAnswered(coordination.coordinator ?? -1))
-      this.#gateSilence.reset();
-    else this.#gateSilence.run(isAtGate, now);
+    this.#creditWait.run(awaitsCredit, now);
+    if (submissions.underWay || credits.hasAnswered(coordination.coordinator ?? -1))
+      this.#creditSilence.reset();
+    else this.#creditSilence.run(awaitsCredit, now);
   }
 
   get #isLinked(): boolean {
@@ -174,10 +174,10 @@ export class Moves {
   }
 
   get #isWaiting(): boolean {
-    return this.#parts.submissions.underWay || this.#parts.permits.wanted > 0;
+    return this.#parts.submissions.underWay || this.#parts.credits.wanted > 0;
   }
 
-  /** Whether the client cannot rely on moving. One replica's word is enough, because asking all does no harm. */
+  /** Whether the client cannot rely on moving. One replica's statement is enough, because asking all does no harm. */
   get #lacksChoice(): boolean {
     return !this.#parts.coordination.hasChoice;
   }
@@ -202,12 +202,14 @@ export class Moves {
   /** When a primary may be censoring this client. */
   get #censoredAt(): Micros {
     const patience = this.#patience;
-    const starvedAt = this.#gateWait.reaches(STARVATION * this.#parts.options.retryMaxMicros * this.#jitter);
-    return Math.min(this.#replyWait.reaches(patience), this.#gateSilence.reaches(patience), starvedAt);
+    const starvedAt = this.#creditWait.reaches(
+      STARVATION * this.#parts.options.retryMaxMicros * this.#jitter,
+    );
+    return Math.min(this.#replyWait.reaches(patience), this.#creditSilence.reaches(patience), starvedAt);
   }
 
-  /** The time after which a request of this size has waited too long for its permit. */
-  #gatePatience(bytes: number): Micros {
+  /** The time after which a request of this size has waited too long for its credit. */
+  #creditPatience(bytes: number): Micros {
     const { followsAdvice = true, retryMicros, retryMaxMicros } = this.#parts.options;
     const forBytes = Math.min(MICROS_PER_BYTE * bytes, retryMaxMicros);
     return forBytes + (followsAdvice ? (retryMicros / 2) * this.#jitter : this.#patience);
@@ -216,21 +218,23 @@ export class Moves {
   #searchAt(isGone: boolean): Micros {
     const { retryMicros } = this.#parts.options;
     const patience = this.#patience;
-    const { wanted, waitMax } = this.#parts.permits;
-    // A call tries another gate before it is refused.
-    const atGate = Math.min(this.#gatePatience(wanted), waitMax / 2);
-    const lateAt = isGone ? 0 : Math.min(this.#replyWait.reaches(patience), this.#gateWait.reaches(atGate));
+    const { wanted, waitMax } = this.#parts.credits;
+    // A call tries another coordinator before it is refused.
+    const forCredit = Math.min(this.#creditPatience(wanted), waitMax / 2);
+    const lateAt = isGone
+      ? 0
+      : Math.min(this.#replyWait.reaches(patience), this.#creditWait.reaches(forCredit));
     return Math.max(lateAt, this.#budget.at, Math.ceil(this.#searchedAt + RETRIES.usual * retryMicros));
   }
 
   #continueSearch(isGone: boolean, now: Micros): Micros {
-    const { coordination, permits } = this.#parts;
+    const { coordination, credits } = this.#parts;
     if (coordination.hasNoChoice) {
       this.candidate = null;
       return NEVER;
     }
     this.#chooseCandidate(isGone, now);
-    return this.candidate !== null && permits.isGranted(this.candidate) ? now + 1 : this.#searchAt(isGone);
+    return this.candidate !== null && credits.isGranted(this.candidate) ? now + 1 : this.#searchAt(isGone);
   }
 
   #chooseCandidate(isGone: boolean, now: Micros): void {
@@ -264,8 +268,8 @@ export class Moves {
   }
 
   #isQueuedAt(replica: ReplicaId | null): boolean {
-    const { permits } = this.#parts;
-    return replica !== null && permits.hasAnswered(replica) && !permits.isGranted(replica);
+    const { credits } = this.#parts;
+    return replica !== null && credits.hasAnswered(replica) && !credits.isGranted(replica);
   }
 
   #isGone(replica: ReplicaId): boolean {
@@ -277,9 +281,9 @@ export class Moves {
   }
 
   #waive(now: Micros): Micros {
-    this.#parts.permits.waive();
-    this.#gateWait.reset();
-    this.#gateSilence.reset();
+    this.#parts.credits.waive();
+    this.#creditWait.reset();
+    this.#creditSilence.reset();
     return now + 1;
   }
 

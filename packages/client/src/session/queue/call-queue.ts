@@ -139,7 +139,7 @@ export class CallQueue {
     return 0;
   }
 
-  /** Refuses the calls that have spent half of their time since the wait for a permit began. */
+  /** Refuses the calls that have spent half of their time since the wait for a credit began. */
   refuseLate(since: Micros, now: Micros, wait: Micros): void {
     // Other sessions may still serve spread commands.
     if (this.takers.isSpread && this.#taken.size > 0) return;

@@ -69,7 +69,7 @@ export class Submission {
   since = 0;
   /** Time at which the submission was first sent. */
   sentAt: Micros = 0;
-  /** How long the client had then waited for a permit. */
+  /** How long the client had then waited for a credit. */
   heldMicros: Micros = 0;
   /** Number of reply proofs that are being verified. */
   proofsUnderWay = 0;

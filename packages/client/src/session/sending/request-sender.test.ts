@@ -1,9 +1,9 @@
 import { RefusalCode } from "@destiny/core/wire/clients/reply";
-import { GatedStage } from "@destiny/testkit/client/gated-stage";
+import { CreditStage } from "@destiny/testkit/client/credit-stage";
 import { expect, test } from "vitest";
 
 test("an open connection gets only inquiries, at intervals that double up to the limit", () => {
-  const stage = new GatedStage(1);
+  const stage = new CreditStage(1);
   stage.send();
   for (const millis of [1_000, 2_000, 4_000, 8_000, 8_000]) {
     expect(stage.until(() => stage.sent.length > 0)).toBe(millis);
@@ -12,7 +12,7 @@ test("an open connection gets only inquiries, at intervals that double up to the
 });
 
 test("a new connection gets the request again", () => {
-  const stage = new GatedStage(1);
+  const stage = new CreditStage(1);
   stage.send();
   stage.down(0);
   stage.tell(0);
@@ -21,7 +21,7 @@ test("a new connection gets the request again", () => {
 });
 
 test.each(["lacks", "passed"])("a notice with `%s` gets the request once for each inquiry", (member) => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   const notice = { [member]: [stage.send().digest] };
   stage.tell(0, notice);
   stage.pass(1_000);
@@ -30,7 +30,7 @@ test.each(["lacks", "passed"])("a notice with `%s` gets the request once for eac
 });
 
 test("a new request goes to the coordinator alone, also while an older one is late", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   stage.answer(stage.send());
   stage.send();
   stage.pass(20_000);
@@ -39,7 +39,7 @@ test("a new request goes to the coordinator alone, also while an older one is la
 });
 
 test("an assignment is repeated only when the new coordinator answers a reminder with a redirect", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   stage.session.prefer(1, stage.now);
   const redirect = stage.cluster.refusal(stage.send(), RefusalCode.NotCoordinator, 0);
   stage.reply(1, redirect);
@@ -49,7 +49,7 @@ test("an assignment is repeated only when the new coordinator answers a reminder
 });
 
 test("repeated refusals cause one copy for each other replica, and a reply ends the copies", () => {
-  const stage = new GatedStage(3);
+  const stage = new CreditStage(3);
   const request = stage.send();
   for (let i = 0; i < 5; i += 1) stage.reply(0, stage.cluster.refusal(request, RefusalCode.NotAdmitted));
   stage.answer(request);

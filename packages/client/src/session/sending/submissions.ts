@@ -13,8 +13,8 @@ import { SendWindow } from "../requests/send-window.ts";
 import type { SessionOptions, Settlement } from "../requests/session-port.ts";
 import { SHORT_BYTES_MAX, type Submission } from "../requests/submission.ts";
 
-/** As the methods of `Permits`. */
-interface Permit {
+/** As the methods of `Credits`. */
+interface Credit {
   allowance(now: Micros): number;
   use(now: Micros): Micros;
   want(bytes: number, now: Micros): void;
@@ -37,7 +37,7 @@ export class Submissions implements Taker {
   readonly #queue: CallQueue;
   /** The submissions in flight by timestamp, in ascending order. */
   readonly #signed = new Map<number, Submission>();
-  /** Skipped submissions, and at most one new one that waits for a timestamp. Oldest first. */
+  /** Submissions that replicas skipped and that must be signed again, and at most one new one that waits for a timestamp. Oldest first. */
   #unsigned = new Set<Submission>();
   #signedBytes = 0;
   #signedCount = 0;
@@ -123,31 +123,31 @@ export class Submissions implements Taker {
   }
 
   /** Takes, signs and returns submissions, in order, while there is room. */
-  admit(signer: RequestSigner, permit: Permit, now: Micros): Submission[] {
+  admit(signer: RequestSigner, credit: Credit, now: Micros): Submission[] {
     const admitted: Submission[] = [];
-    this.#takeNext(permit, now);
+    this.#takeNext(credit, now);
     // The loop also visits the submissions that are taken while it runs.
     for (const submission of this.#unsigned) {
       const request = submission.bytes <= this.#room() && this.#sign(signer, submission);
       if (!request) break;
       this.#putInFlight(submission, request, now);
       admitted.push(submission);
-      this.#takeNext(permit, now);
+      this.#takeNext(credit, now);
     }
     return admitted;
   }
 
-  /** Takes a bundle for which there is a permit, if none waits to be signed. Refuses malformed ones. */
-  #takeNext(permit: Permit, now: Micros): void {
+  /** Takes a bundle for which there is a credit, if none waits to be signed. Refuses malformed ones. */
+  #takeNext(credit: Credit, now: Micros): void {
     while (this.#unsigned.size === 0) {
       const room = this.#room();
-      const allowed = Math.min(room, permit.allowance(now));
+      const allowed = Math.min(room, credit.allowance(now));
       const submission = allowed < 0 ? undefined : this.#queue.take(this, allowed);
       if (submission === undefined)
-        return permit.want(allowed < room ? this.#queue.nextBytes(this, room) : 0, now);
+        return credit.want(allowed < room ? this.#queue.nextBytes(this, room) : 0, now);
       const error = this.flawOf(submission.operations);
       if (error === null) {
-        submission.heldMicros = permit.use(now);
+        submission.heldMicros = credit.use(now);
         this.#unsigned.add(submission);
       } else this.#queue.settle(submission, { ok: false, error });
     }

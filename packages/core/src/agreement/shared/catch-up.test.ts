@@ -83,7 +83,7 @@ class Stage implements InstanceRules<TestSlot> {
     return this.#effects.splice(0).flatMap((effect) => {
       if (effect.type === "set-timer") return `timer ${effect.delay / PULL_DELAY}`;
       if (effect.type === "cancel-timer") return "no timer";
-      if (effect.type === "serve-history") return `log ${effect.request.first}-${effect.request.last}`;
+      if (effect.type === "serve-log") return `log ${effect.request.first}-${effect.request.last}`;
       if (effect.type !== "send" && effect.type !== "broadcast") return [];
       const to = effect.type === "send" ? effect.to : "all";
       const { message } = effect;

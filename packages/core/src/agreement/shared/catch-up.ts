@@ -310,7 +310,7 @@ export class CatchUp<Slot extends WaitingSlot> {
     const last = Math.min(pull.last, pull.first + PULL_SLOTS_MAX - 1);
     const first = Math.max(pull.first, 1);
     const covered = Math.min(last, slots.low);
-    if (first <= covered) this.#context.port.serveHistory(from, first, covered, pull.values);
+    if (first <= covered) this.#context.port.serveLog(from, first, covered, pull.values);
     let bytes = 0;
     for (let seq = Math.max(first, slots.low + 1); seq <= last; seq += 1) {
       const slot = slots.find(seq);

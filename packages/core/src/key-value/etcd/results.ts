@@ -3,7 +3,6 @@ import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
 import { Reader } from "../../wire/reader.ts";
 import { Writer } from "../../wire/writer.ts";
 import { readChoice, readList } from "../bytes.ts";
-import { type Replaced, readReplaced, writeReplaced } from "../history/history-records.ts";
 import { readChosenId, writeChosenId } from "../lease-id.ts";
 import type { LeaseKeys, LeasePage } from "../leases.ts";
 import { LARGE_VALUE_BYTES_MAX } from "../limits.ts";
@@ -18,6 +17,7 @@ import {
   writeListed,
   writeRevisions,
 } from "../results.ts";
+import { type Replaced, readReplaced, writeReplaced } from "../revisions/revision-records.ts";
 import type { Cut } from "./range-cuts.ts";
 import { NUMBER_MAX } from "./requests.ts";
 

@@ -52,7 +52,7 @@ function ask(store: StoreInMemory, request: EtcdRequest, caller?: string): EtcdR
   return decodeEtcdResult(store.apply(encodeEtcdRequest(request), caller));
 }
 
-test("if keys have changed before the first request, the history begins at an unused revision", () => {
+test("if keys have changed before the first request, the revision log begins at an unused revision", () => {
   const store = new StoreInMemory();
   store.apply(encodeRequest({ type: "grant", ttlMillis: 1000 }));
   store.apply(encodePut("a", VALUE));
@@ -197,7 +197,7 @@ test("a list of changes fits into a result", () => {
   expect(decodeEtcdResult(page).answer).toMatchObject({ last: 3, through: 3 });
 });
 
-test("a batch of puts leaves the same keys, history and events as single puts, also when they replace more than 4 MiB", () => {
+test("a batch of puts leaves the same keys, revisions and events as single puts, also when they replace more than 4 MiB", () => {
   const batched = new StoreInMemory();
   const single = new StoreInMemory();
   for (const store of [batched, single]) {

@@ -4,13 +4,13 @@ import { LIMITS } from "../../wire/limits.ts";
 import type { Rights } from "../access.ts";
 import { ALL_KEYS } from "../bytes.ts";
 import { checkTransaction } from "../evaluator.ts";
-import type { ChangeHistory } from "../history/change-history.ts";
+import type { RevisionLog } from "../revisions/revision-log.ts";
 import { atomically, type RequestContext } from "../run-request.ts";
 import type { StoreDraft } from "../store-draft.ts";
-import { locate, readChanges } from "./history-requests.ts";
 import { runLeaseRequest } from "./lease-requests.ts";
 import { type BlindPut, type EtcdRequest, isEtcdQuery } from "./requests.ts";
 import { type EtcdAnswer, type EtcdFailure, encodeEtcdResult } from "./results.ts";
+import { locate, readChanges } from "./revision-requests.ts";
 import { EtcdTransactionRun } from "./run-transaction.ts";
 
 /** These requests could see a part of a pending deletion without reading one of its keys. */
@@ -26,7 +26,7 @@ const AWAIT_DELETION = new Set<EtcdRequest["type"]>([
 
 /**
  * Executes a request of etcd's API atomically, and returns its encoded result. The first command turns on the
- * index and the history.
+ * index and the revision log.
  */
 export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: RequestContext): Uint8Array {
   if (context.isQuery && !isEtcdQuery(request))
@@ -34,15 +34,15 @@ export function runEtcdRequest(entries: Entries, request: EtcdRequest, context: 
   checkAccess(request, context.rights);
   return atomically(entries, context.invocation, expectedChanges(request), (draft) => {
     draft.changeBytesMax = LIMITS.largeBytesMax;
-    if (draft.history === null && !context.isQuery) prepare(draft);
-    const { history } = draft;
-    if (history === null) return encodeEtcdResult({ revision: 0, answer: { type: "indexing" } });
-    const outcome = run(draft, history, request, context);
+    if (draft.revisionLog === null && !context.isQuery) prepare(draft);
+    const { revisionLog } = draft;
+    if (revisionLog === null) return encodeEtcdResult({ revision: 0, answer: { type: "indexing" } });
+    const outcome = run(draft, revisionLog, request, context);
     const answer: EtcdAnswer =
       typeof outcome === "string"
-        ? { type: "failed", failure: outcome, compacted: history.compacted }
+        ? { type: "failed", failure: outcome, compacted: revisionLog.compacted }
         : outcome;
-    return encodeEtcdResult({ revision: history.revision, answer });
+    return encodeEtcdResult({ revision: revisionLog.revision, answer });
   });
 }
 
@@ -63,19 +63,19 @@ function checkAccess(request: EtcdRequest, rights: Rights): void {
 function prepare(draft: StoreDraft): void {
   draft.keepRevisions();
   draft.extendIndex();
-  if (draft.isIndexed) draft.keepHistory();
+  if (draft.isIndexed) draft.keepRevisionLog();
 }
 
 function run(
   draft: StoreDraft,
-  history: ChangeHistory,
+  revisionLog: RevisionLog,
   request: EtcdRequest,
   context: RequestContext,
 ): EtcdAnswer | EtcdFailure {
   if (AWAIT_DELETION.has(request.type)) draft.awaitDeletion();
   switch (request.type) {
     case "transaction":
-      return new EtcdTransactionRun(draft, history, request).run(context.caller);
+      return new EtcdTransactionRun(draft, revisionLog, request).run(context.caller);
     case "puts":
       return putEach(draft, request.puts, context);
     case "lease":
@@ -86,26 +86,26 @@ function run(
     case "size":
       return measure(context);
     case "compact":
-      if (request.revision <= history.compacted) return "compacted";
-      if (request.revision > history.revision) return "future revision";
+      if (request.revision <= revisionLog.compacted) return "compacted";
+      if (request.revision > revisionLog.revision) return "future revision";
       draft.compact(request.revision);
       return { type: "done" };
     case "skip":
-      history.skipPast(Math.max(request.revision, history.revision));
-      draft.compact(history.revision);
+      revisionLog.skipPast(Math.max(request.revision, revisionLog.revision));
+      draft.compact(revisionLog.revision);
       return { type: "done" };
     case "locate":
-      return locate(history, request.revision, draft.revision);
+      return locate(revisionLog, request.revision, draft.revision);
     case "page": {
-      history.allowCompacted();
+      revisionLog.allowCompacted();
       const success = [{ ...request, type: "range" }] as const;
       const transaction = { type: "transaction", compare: [], success, failure: [] } as const;
-      return new EtcdTransactionRun(draft, history, transaction, true).run(context.caller);
+      return new EtcdTransactionRun(draft, revisionLog, transaction, true).run(context.caller);
     }
     case "feed":
     case "largeFeed":
     case "changes":
-      return readChanges(history, request, draft);
+      return readChanges(revisionLog, request, draft);
   }
 }
 

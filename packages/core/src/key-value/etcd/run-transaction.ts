@@ -3,12 +3,12 @@ import { present } from "../../kernel/invariant.ts";
 import { KEY_BYTES_MAX } from "../../service/storage/entries.ts";
 import { contains, type Interval, NO_BYTES } from "../bytes.ts";
 import { type Branch, Evaluator, tooMuch } from "../evaluator.ts";
-import type { ChangeHistory } from "../history/change-history.ts";
-import type { VisitedKey } from "../history/past-keys.ts";
 import { KeyReader } from "../key-reader.ts";
 import { ETCD_LIMITS } from "../limits.ts";
 import { overlap, partsOutside } from "../pending-deletion.ts";
 import { StoreRefusal } from "../refusal.ts";
+import type { VisitedKey } from "../revisions/past-keys.ts";
+import type { RevisionLog } from "../revisions/revision-log.ts";
 import type { StoreDraft } from "../store-draft.ts";
 import { type Cut, findCuts } from "./range-cuts.ts";
 import {
@@ -33,15 +33,15 @@ type KeyStep = Exclude<EtcdStep, EtcdTransaction>;
  */
 export class EtcdTransactionRun {
   readonly #draft: StoreDraft;
-  readonly #history: ChangeHistory;
+  readonly #revisionLog: RevisionLog;
   readonly #evaluator: Evaluator<KeyStep>;
   readonly #request: EtcdTransaction;
   readonly #withCuts: boolean;
   #keptBytes = 0;
 
-  constructor(draft: StoreDraft, history: ChangeHistory, request: EtcdTransaction, isPage = false) {
+  constructor(draft: StoreDraft, revisionLog: RevisionLog, request: EtcdTransaction, isPage = false) {
     this.#draft = draft;
-    this.#history = history;
+    this.#revisionLog = revisionLog;
     // No step may follow cuts, not even an empty transaction, because `setRevision` cannot skip them.
     const only = request.success.length === 1 ? request.success[0] : undefined;
     this.#withCuts = only?.type === "range" && only.withCuts === true;
@@ -69,8 +69,8 @@ export class EtcdTransactionRun {
   #failureOfRanges(): EtcdFailure | null {
     for (const step of this.#evaluator.steps) {
       if (step.type !== "range" || step.revision === 0) continue;
-      if (step.revision > this.#history.revision) return "future revision";
-      if (step.revision < this.#history.compacted) return "compacted";
+      if (step.revision > this.#revisionLog.revision) return "future revision";
+      if (step.revision < this.#revisionLog.compacted) return "compacted";
     }
     return null;
   }
@@ -91,7 +91,7 @@ export class EtcdTransactionRun {
     const { count, entries } = this.#draft.mayPostpone
       ? this.#evaluator.deleteAll(keys, withPrevious)
       : this.#evaluator.delete(keys, 0, withPrevious);
-    const { revision } = this.#history;
+    const { revision } = this.#revisionLog;
     if (entries !== null) return { type: "delete", revision, count, entries, next: null };
     // The revision before has the previous values only if no earlier step has changed these keys.
     const { steps } = this.#evaluator;
@@ -121,7 +121,7 @@ export class EtcdTransactionRun {
       value ?? this.#copyOfKept(present(before, "a kept value").value),
       this.#leaseOf(step) ?? before?.revisions.lease ?? 0,
     );
-    return { type: "put", revision: this.#history.revision, count: 0, entries, next: null };
+    return { type: "put", revision: this.#revisionLog.revision, count: 0, entries, next: null };
   }
 
   /** The store's id of a put's lease: 0 for none, and null to keep the key's lease. */
@@ -146,7 +146,7 @@ export class EtcdTransactionRun {
    */
   #range(step: EtcdRange): KeysResult {
     const { count, entries, next } = this.#list(step);
-    const { revision } = this.#history;
+    const { revision } = this.#revisionLog;
     if (next === null) return { type: "range", revision, count, entries, next };
     const isAlone = this.#evaluator.steps.length === 1 && this.#request.compare.length === 0;
     if (!isEtcdQuery(this.#request)) throw tooMuch();
@@ -172,7 +172,7 @@ export class EtcdTransactionRun {
   }
 
   #isOfNewest({ revision }: EtcdRange): boolean {
-    return revision === 0 || revision === this.#history.revision;
+    return revision === 0 || revision === this.#revisionLog.revision;
   }
 
   #keysOf(step: EtcdRange, reader: KeyReader, values = 0): Iterable<VisitedKey> {

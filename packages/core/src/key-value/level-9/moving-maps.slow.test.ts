@@ -119,7 +119,7 @@ test.each(testSeeds([1]))("a store answers as at level 9 after each step of its 
   twins.ask({ type: "compact", revision: twins.revision });
   raised.eraseCompacted();
   expect(
-    new StoreDraft(new PartEntries(raised.tree, Part.Map), 0, {}).history?.chunks.storedBytes,
+    new StoreDraft(new PartEntries(raised.tree, Part.Map), 0, {}).revisionLog?.chunks.storedBytes,
   ).toBeLessThan(200);
   const kinds = [...raised.tree.entries()].filter(({ key }) => key[1] === 0xff).map(({ key }) => key[2]);
   expect(kinds.filter((kind) => (kind as number) >= RecordKind.KeyRevisions)).toEqual([

@@ -24,36 +24,39 @@ const change = fc.record({
 const look = fc.record({ from: number, to: number, count: fc.nat(40), reverse: fc.boolean() });
 
 test("the tree lists what a sorted array lists while it grows and shrinks, and leaves no node behind", async () => {
-  const history = fc.property(fc.array(fc.tuple(change, look), { maxLength: 12, size: "max" }), (rounds) => {
-    const { tree } = new StoreInMemory();
-    const model = new Set<string>();
-    const operate = (run: (keys: OrderedKeys) => void): void => {
-      const writes = new PendingWrites(tree);
-      run(new OrderedKeys(writes, RecordKind.IndexNode));
-      writes.commit();
-    };
-    for (const [{ from, count, stride, isPut }, seen] of rounds) {
-      const changed = Array.from({ length: count }, (_, i) => keyOf((from + i * stride) % 151));
+  const revisionLog = fc.property(
+    fc.array(fc.tuple(change, look), { maxLength: 12, size: "max" }),
+    (rounds) => {
+      const { tree } = new StoreInMemory();
+      const model = new Set<string>();
+      const operate = (run: (keys: OrderedKeys) => void): void => {
+        const writes = new PendingWrites(tree);
+        run(new OrderedKeys(writes, RecordKind.IndexNode));
+        writes.commit();
+      };
+      for (const [{ from, count, stride, isPut }, seen] of rounds) {
+        const changed = Array.from({ length: count }, (_, i) => keyOf((from + i * stride) % 151));
+        operate((keys) => {
+          for (const key of changed) {
+            if (isPut) keys.set(encodeUtf8(key), encodeUtf8(key.slice(0, 3)));
+            else keys.delete(encodeUtf8(key));
+          }
+        });
+        for (const key of changed) model[isPut ? "add" : "delete"](key);
+        operate((keys) => expectListing(keys, model, seen));
+      }
       operate((keys) => {
-        for (const key of changed) {
-          if (isPut) keys.set(encodeUtf8(key), encodeUtf8(key.slice(0, 3)));
-          else keys.delete(encodeUtf8(key));
-        }
+        for (const key of model) keys.delete(encodeUtf8(key));
       });
-      for (const key of changed) model[isPut ? "add" : "delete"](key);
-      operate((keys) => expectListing(keys, model, seen));
-    }
-    operate((keys) => {
-      for (const key of model) keys.delete(encodeUtf8(key));
-    });
-    // Only the entry that names the root may remain.
-    expect([...tree.entries()].length).toBeLessThanOrEqual(1);
-  });
-  await fc.assert(history, { numRuns: 40 });
+      // Only the entry that names the root may remain.
+      expect([...tree.entries()].length).toBeLessThanOrEqual(1);
+    },
+  );
+  await fc.assert(revisionLog, { numRuns: 40 });
 });
 
 test("adding and taking many keys at once leaves the same entries as one key at a time", async () => {
-  const history = fc.property(fc.array(change, { maxLength: 12, size: "max" }), (rounds) => {
+  const revisionLog = fc.property(fc.array(change, { maxLength: 12, size: "max" }), (rounds) => {
     const single = new StoreInMemory();
     const batched = new StoreInMemory();
     for (const { from, count, stride, isPut } of rounds) {
@@ -68,7 +71,7 @@ test("adding and taking many keys at once leaves the same entries as one key at 
       for (const each of writes) each.commit();
     }
   });
-  await fc.assert(history, { numRuns: 15 });
+  await fc.assert(revisionLog, { numRuns: 15 });
 });
 
 function addToBoth(one: OrderedKeys, many: OrderedKeys, entries: readonly Entry[]): void {

@@ -90,7 +90,7 @@ export class OrderedKeys implements OrderedMap {
       const run = runOf(entries, next, trail, TWO_LEAVES_BYTES - node.length);
       const split = this.#store(id, withEntries(node, run), true);
       if (split !== null) this.#addChild(trail, split);
-      // The history earns the work for its trimming here, which may have to take the entries one by one.
+      // The revision log earns the work for its trimming here, which may have to take the entries one by one.
       this.#writes.work.units += (run.length - 1) * 2 * WORK.write;
       next += run.length;
     }

@@ -24,7 +24,7 @@ export class Supervision implements Supervisor {
   readonly #delays: Components["delays"];
   /** D-instances whose current view belongs to a substitute. */
   readonly #substitutedInstances = new Set<ReplicaId>();
-  /** The newest configuration for which the instances were reconfigured. */
+  /** The newest configuration that the instances were told of. */
   #configuration: Configuration = 0;
 
   constructor(context: OrdererContext, components: Components) {
@@ -45,10 +45,10 @@ export class Supervision implements Supervisor {
   }
 
   afterExecution(blocked: Reference | null): boolean {
-    const isReconfigured = this.#reconfigure();
+    const hasNewConfiguration = this.#applyReadmissions();
     if (blocked !== null) this.#onBlocked(blocked);
     this.#failures.gapFilling.run();
-    return isReconfigured;
+    return hasNewConfiguration;
   }
 
   onSettled(touched: InstanceId | null): void {
@@ -66,14 +66,14 @@ export class Supervision implements Supervisor {
   }
 
   /**
-   * Reconfigures each instance separately after an admission has executed (dqbft.md H13). Returns whether the
-   * instances were reconfigured.
+   * Tells each instance separately that a readmission has executed (dqbft.md H13). Returns whether the
+   * instances were told.
    */
-  #reconfigure(): boolean {
+  #applyReadmissions(): boolean {
     const { executed } = this.#context.members;
     if (executed <= this.#configuration) return false;
     this.#configuration = executed;
-    for (const agreement of this.#state.instances.all) agreement.reconfigure();
+    for (const agreement of this.#state.instances.all) agreement.onReadmission();
     return true;
   }
 

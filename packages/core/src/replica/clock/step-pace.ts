@@ -1,5 +1,5 @@
 /** The pause before a reading is this share of the time that the previous round took. */
-const PAUSE_SHARE = 0.5;
+const PAUSE_FRACTION = 0.5;
 const PAUSE_MILLIS_MAX = 250;
 
 /**
@@ -21,7 +21,7 @@ export class StepPace {
       // The first pause is the longest, because clients connect to a new epoch at that moment.
       const took = this.#pauseEnd === null ? Number.POSITIVE_INFINITY : Math.max(0, now - this.#pauseEnd);
       this.#round = round;
-      this.#pauseEnd = now + Math.min(Math.ceil(leavesHalf ? took : took * PAUSE_SHARE), PAUSE_MILLIS_MAX);
+      this.#pauseEnd = now + Math.min(Math.ceil(leavesHalf ? took : took * PAUSE_FRACTION), PAUSE_MILLIS_MAX);
     }
     const wait = (this.#pauseEnd ?? now) - now;
     // A longer wait means that the clock was set back.

@@ -1,4 +1,4 @@
-import { Admission, encodeAdmission } from "../../wire/members/admission.ts";
+import { encodeReadmission, Readmission } from "../../wire/members/readmission.ts";
 import { Forward } from "../../wire/peers/forward.ts";
 import type { PartContext } from "../base/part-context.ts";
 import { signHostRequest } from "../base/sign-host-request.ts";
@@ -10,7 +10,7 @@ interface ReadmissionContext extends PartContext {
 }
 
 /** Requests readmission for a replica whose trusted subsystem has a new identity (hybster.md 10.1). */
-export class Readmission {
+export class ReadmissionRequester {
   readonly #context: ReadmissionContext;
   readonly #state: ExecutionState;
 
@@ -25,11 +25,11 @@ export class Readmission {
     const { members, clients } = this.#state;
     const host = identities?.genesis[self]?.hostKey;
     if (identities === undefined || host === undefined || members.ownSince <= members.configuration) return;
-    const admission = new Admission(self, members.epochOf(self), identities.own, identities.approved);
+    const readmission = new Readmission(self, members.epochOf(self), identities.own, identities.approved);
     const fields = {
       client: host,
       timestamp: clients.last(host) + 1,
-      operations: [encodeAdmission(admission)],
+      operations: [encodeReadmission(readmission)],
     };
     signHostRequest(this.#context, fields, (request) => {
       this.#context.port.broadcast(new Forward(request));

@@ -10,7 +10,7 @@ import type { PagedState } from "../../service/interface/service.ts";
 import type { ServiceTraits } from "../../service/interface/service-traits.ts";
 import type { Entries } from "../../state-tree/entries.ts";
 import { traitsOf } from "../../traits/traits-of.ts";
-import type { Change } from "../../wire/members/change.ts";
+import type { Reconfiguration } from "../../wire/members/reconfiguration.ts";
 import type { ReadSource } from "../base/read-source.ts";
 import { AttachmentTable } from "../state/attachments/attachment-table.ts";
 import { namesOf, ownerOf } from "../state/clients/client-policy.ts";
@@ -26,7 +26,7 @@ import { MessageTable } from "../state/messages/message-table.ts";
 import { Parties } from "../state/quota/parties.ts";
 import { StateQuota } from "../state/quota/state-quota.ts";
 import { KeptReplies } from "../state/retention/kept-replies.ts";
-import { Shares } from "../state/retention/shares.ts";
+import { StorageShares } from "../state/retention/storage-shares.ts";
 import type { DirectPart } from "../state/tree/tree-parts.ts";
 import { UserRunner } from "../state/users/user-runner.ts";
 import { UserTable } from "../state/users/user-table.ts";
@@ -37,7 +37,7 @@ import { KeyedRunner } from "./keyed-runner.ts";
 import { numberAtRestore } from "./restore-numbers.ts";
 import { AgreedTime } from "./time/agreed-time.ts";
 import { UnfinishedCommand } from "./time/unfinished-command.ts";
-import { WorkTurns } from "./time/work-turns.ts";
+import { WorkLimiter } from "./time/work-limiter.ts";
 
 type RequiredOption = "self" | "clientPolicy" | "replies" | "hash" | "service";
 type OptionalOption =
@@ -60,7 +60,7 @@ export interface ExecutionStateOptions
    * must be able to run, and the entries of the tree into which a state of pages can move.
    */
   readonly convert?:
-    | ((change: Change, scheduled?: PendingCommands, entries?: Entries) => Conversion)
+    | ((change: Reconfiguration, scheduled?: PendingCommands, entries?: Entries) => Conversion)
     | undefined;
   readonly faults: FaultModel;
   readonly parameters: Parameters;
@@ -113,7 +113,7 @@ export interface ExecutionState extends StateParts {
   readonly members: Membership;
   readonly traits: ServiceTraits;
   readonly time: AgreedTime;
-  readonly turns: WorkTurns;
+  readonly workLimiter: WorkLimiter;
   readonly unfinished: UnfinishedCommand;
   readonly events: EventLog;
   readonly keys: KeyTable;
@@ -150,7 +150,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     epoch.hasEnded ? undefined : service.state.background;
   const traits = traitsOf(service);
   const unfinished = new UnfinishedCommand();
-  const turns = new WorkTurns(unfinished);
+  const workLimiter = new WorkLimiter(unfinished);
   const callerOf = (key: Digest): Digest => users.callerOf(key);
   const time = new AgreedTime({
     faults,
@@ -195,7 +195,7 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     unfinished,
     users,
     userRunner,
-    turns,
+    workLimiter,
     n: faults.n,
     clients,
     members,
@@ -221,11 +221,11 @@ export function createExecutionState(options: ExecutionStateOptions): ExecutionS
     attachments,
     messages,
     // Each part that keeps its entries directly in the state tree must be listed here.
-    direct: [users, events, time, keys, turns, attachments, ...(messages ? [messages] : [])],
+    direct: [users, events, time, keys, workLimiter, attachments, ...(messages ? [messages] : [])],
     quota,
     rules: rulesOf(options.parameters),
     traits,
-    turns,
+    workLimiter,
     unfinished,
     users,
     userRunner,
@@ -250,7 +250,7 @@ function epochStateOf(
     hash,
     members,
     clientChangeOf,
-    convert(change: Change): Conversion {
+    convert(change: Reconfiguration): Conversion {
       const { time, quota } = partsOf();
       return convert?.(change, time.pendingCommands, quota.sizes.serviceEntries) ?? true;
     },
@@ -326,7 +326,7 @@ function userPartsOf({ clientPolicy, hash }: ExecutionStateOptions, clients: Cli
 /** The parts whose size the quota's account limits. */
 function retainedPartsOf(options: ExecutionStateOptions, quotaOf: () => StateQuota) {
   const { faults, parameters } = options;
-  const shares = new Shares(parameters);
+  const shares = new StorageShares(parameters);
   const replies = new KeptReplies(options.keptBytesMax, shares);
   return {
     shares,

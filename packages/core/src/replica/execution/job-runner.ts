@@ -78,14 +78,14 @@ export class JobRunner {
   runRound(isIdle = false): void {
     const { jobs } = this.#options;
     if (!this.hasWork) return;
-    const debt = jobs.debt();
-    let left = (isIdle ? JOB_WORK.perIdleRound : JOB_WORK.perRound) - debt;
+    const deficit = jobs.deficit();
+    let left = (isIdle ? JOB_WORK.perIdleRound : JOB_WORK.perRound) - deficit;
     for (let job = this.#next(); job !== undefined && left > 0; job = this.#next()) {
       const units = job.status === "running" ? this.#advance(job) : jobs.clear(job.number);
       left -= Math.max(Math.ceil(units), JOB_WORK.commandMin);
     }
-    const excess = Math.min(Math.max(0, -left), WORK_LIMITS.debtMax);
-    if (excess !== debt) jobs.setDebt(excess);
+    const excess = Math.min(Math.max(0, -left), WORK_LIMITS.deficitMax);
+    if (excess !== deficit) jobs.setDeficit(excess);
   }
 
   #next(): UnfinishedJob | undefined {

@@ -10,9 +10,9 @@ interface Parts extends ScheduledParts {
   readonly epoch: Pick<EpochState, "hasEnded">;
 }
 
-/** The tasks that run a service's jobs. Their work is no debt of the starter, whose calls therefore keep their turns. */
+/** The tasks that run a service's jobs. Their work takes no tokens from the starter, whose calls therefore keep their turns. */
 export function jobTasks(parts: Parts): RoundTask<{ readonly delivery: Delivery }>[] {
-  const { service, epoch, time, turns, hash, operations } = parts;
+  const { service, epoch, time, workLimiter, hash, operations } = parts;
   const jobs = service.state.background?.jobs;
   if (jobs === undefined) return [];
   let running: Delivery | undefined;
@@ -37,8 +37,8 @@ export function jobTasks(parts: Parts): RoundTask<{ readonly delivery: Delivery 
       running = delivery;
       // As a call does, a job's command sees the effects of all commands that were due at its time.
       if (!hasWork() || time.now === 0 || time.commands.hasDue) return;
-      runner.runRound(turns.isIdle && time.deferred.size === 0);
-      turns.isIdle = true;
+      runner.runRound(workLimiter.isIdle && time.deferred.size === 0);
+      workLimiter.isIdle = true;
     },
   };
   const waits: RoundTask<unknown> = {

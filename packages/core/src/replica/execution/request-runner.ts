@@ -102,14 +102,14 @@ export class RequestRunner {
 
   #taskParts(): TaskParts {
     const { time, keys, unfinished } = this.#options;
-    const { service, hash, parameters, epoch, quota, turns, onScheduledFailure } = this.#options;
+    const { service, hash, parameters, epoch, quota, workLimiter, onScheduledFailure } = this.#options;
     return {
       service,
       hash,
       parameters,
       epoch,
       quota,
-      turns,
+      workLimiter,
       onScheduledFailure,
       time,
       keys,
@@ -203,10 +203,10 @@ export class RequestRunner {
 
   /** Called after the requests of each entry. Runs what has waited for the end of a round or for a turn. */
   endEntry(entry: RunningEntry): void {
-    const { time, epoch, turns, quota } = this.#options;
+    const { time, epoch, workLimiter, quota } = this.#options;
     if (epoch.hasEnded) return this.#endEpoch(epoch.clientChange, entry);
     const ending = time.endEntry(this.rounds);
-    turns.repay(ending !== Ending.Entry);
+    workLimiter.refill(ending !== Ending.Entry);
     quota.sequences?.pace.advance(time.isStalled(ending) ? null : time.now);
     this.rounds.run(ending, entry);
   }
@@ -238,7 +238,7 @@ export class RequestRunner {
   #resumeAll(time: AgreedTime, entry: RunningEntry): void {
     for (const deferred of time.deferred.all()) {
       if (
-        !this.#options.turns.waiting.has(this.#callerOf(deferred.request)) &&
+        !this.#options.workLimiter.waiting.has(this.#callerOf(deferred.request)) &&
         this.#resume(time, deferred, entry) &&
         entry.bytes >= LIMITS.entryResultsBytesMax
       )
@@ -250,7 +250,7 @@ export class RequestRunner {
   #runTurn(time: AgreedTime, identity: Digest, entry: RunningEntry): void {
     for (const deferred of time.deferred.ofCaller(identity)) {
       this.#resume(time, deferred, entry);
-      if (this.#options.turns.waiting.has(identity)) return;
+      if (this.#options.workLimiter.waiting.has(identity)) return;
     }
   }
 
@@ -323,10 +323,10 @@ export class RequestRunner {
     const occasion = this.#occasionOf(request, delivery, time);
     const { caller } = occasion;
     // A turn needs rounds, and so a cluster with an agreed time.
-    const turns = this.#options.time.isAvailable ? this.#options.turns : undefined;
-    if (turns !== undefined && this.#mustWait(caller, firstTime)) turns.waiting.add(caller);
-    turns?.onRequest(caller);
-    const allowance = turns?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
+    const workLimiter = this.#options.time.isAvailable ? this.#options.workLimiter : undefined;
+    if (workLimiter !== undefined && this.#mustWait(caller, firstTime)) workLimiter.waiting.add(caller);
+    workLimiter?.onRequest(caller);
+    const allowance = workLimiter?.allowanceOf(caller) ?? Number.POSITIVE_INFINITY;
     // A returned request takes room in the log, so it waits for its turn like any other.
     if (allowance > 0 && budget?.follows === true && !this.#options.clients.isWithinBudget(request.client))
       return "exceeded";
@@ -338,16 +338,16 @@ export class RequestRunner {
     });
     observer?.onStopped();
     const { units } = this.#operations.work;
-    if (units > freeWork) turns?.charge(caller, units - freeWork);
+    if (units > freeWork) workLimiter?.charge(caller, units - freeWork);
     this.#addWork(units - freeWork);
-    if (awaited === "turn") turns?.waiting.add(caller);
+    if (awaited === "turn") workLimiter?.waiting.add(caller);
     return awaited;
   }
 
   /** Whether the request, if it is deferred, waits for what its own account has done, and not for the cluster. */
   waitsForOwnAccount(request: Request): boolean {
     const caller = this.#callerOf(request);
-    return this.#options.turns.isInDebt(caller) || this.#mustWait(caller, undefined);
+    return this.#options.workLimiter.isThrottled(caller) || this.#mustWait(caller, undefined);
   }
 
   /** Whether the caller has written too much lately, or must follow due commands of its own account. */

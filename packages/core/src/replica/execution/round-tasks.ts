@@ -176,18 +176,18 @@ function scheduledCommands(parts: TaskParts): RoundTask<Delivered> {
 }
 
 function deferredRequests<Entry>(
-  { time, turns, unfinished }: TaskParts,
+  { time, workLimiter, unfinished }: TaskParts,
   requests: Requests<Entry>,
 ): RoundTask<Entry> {
   return {
     hasWork: () => time.deferred.size > 0,
     due: () => 0,
     needsClocks() {
-      const hasOtherCause = turns.waiting.size > 0 || unfinished.isPending;
+      const hasOtherCause = workLimiter.waiting.size > 0 || unfinished.isPending;
       return !hasOtherCause || [...time.deferred.all()].some(({ needsTime }) => needsTime);
     },
     holdsTime() {
-      const oldest = time.deferred.oldestExcept(turns.waiting);
+      const oldest = time.deferred.oldestExcept(workLimiter.waiting);
       return oldest !== undefined && oldest.round <= time.agreedRound;
     },
     after: Ending.Round,
@@ -197,17 +197,18 @@ function deferredRequests<Entry>(
   };
 }
 
-/** A request that waits for a turn is deferred, and so asks for rounds. A high debt asks for one earlier. */
-function workTurns<Entry>({ time, turns }: TaskParts, requests: Requests<Entry>): RoundTask<Entry> {
+/** A request that waits for a turn is deferred, and so asks for rounds. A high deficit asks for one earlier. */
+function workTurns<Entry>({ time, workLimiter }: TaskParts, requests: Requests<Entry>): RoundTask<Entry> {
   return {
-    hasWork: () => turns.waiting.size > 0 || turns.wantsEarlyRound,
-    isBehind: () => turns.hasBacklog,
-    due: () => (turns.wantsEarlyRound ? 0 : Number.POSITIVE_INFINITY),
+    hasWork: () => workLimiter.waiting.size > 0 || workLimiter.wantsEarlyRound,
+    isBehind: () => workLimiter.hasBacklog,
+    due: () => (workLimiter.wantsEarlyRound ? 0 : Number.POSITIVE_INFINITY),
     after: Ending.Entry,
     step(entry) {
-      if (turns.waiting.size > 0) turns.giveTurns((identity) => requests.runTurn(identity, entry));
+      if (workLimiter.waiting.size > 0)
+        workLimiter.serveRoundRobin((identity) => requests.runTurn(identity, entry));
       // Replicas read their clocks only after a change.
-      if (turns.wantsEarlyRound) time.onChange();
+      if (workLimiter.wantsEarlyRound) time.onChange();
     },
   };
 }

@@ -14,8 +14,8 @@ import type { AgreedTime } from "./time/agreed-time.ts";
 import { TIME_LIMITS } from "./time/limits.ts";
 import { accountOfQueue, type QueuedPlace } from "./time/schedule-order.ts";
 import type { UnfinishedCommand } from "./time/unfinished-command.ts";
+import type { WorkLimiter } from "./time/work-limiter.ts";
 import { QUEUE_LIMITS, WORK_LIMITS } from "./time/work-limits.ts";
-import type { WorkTurns } from "./time/work-turns.ts";
 
 const SCHEDULED_PREFIX = encodeUtf8("destiny scheduled");
 
@@ -24,7 +24,7 @@ export interface ScheduledParts extends OperationRunnerOptions {
   readonly operations: OperationRunner;
   readonly time: AgreedTime;
   readonly unfinished: UnfinishedCommand;
-  readonly turns: WorkTurns;
+  readonly workLimiter: WorkLimiter;
   readonly quota: StateQuota;
   /** Is given the units of work of each scheduled command. */
   readonly onWork: (units: number) => void;
@@ -66,7 +66,7 @@ export function runSteps(parts: ScheduledParts, { seq, entry }: Delivery): boole
   }
   parts.quota.sequences?.charge(caller);
   unfinished.isBetweenSteps = unfinished.isPending;
-  parts.turns.addDebt(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
+  parts.workLimiter.spend(caller, Math.min(work.units, WORK_LIMITS.deletionStepMax));
   return !(isSmall && unfinished.isPending);
 }
 
@@ -84,7 +84,7 @@ export function runDueCommands(parts: ScheduledParts, delivery: Delivery): numbe
   while (pending !== null && commands.hasDue && hasRoom(parts, count)) {
     const first = present(pending.order.first, "a due command");
     const account = accountOfQueue(first.queue);
-    if (budgets?.isUsedUp(first) && parts.turns.isAtLimit(debtorOf(parts, account))) {
+    if (budgets?.isUsedUp(first) && parts.workLimiter.isAtLimit(bucketOwnerOf(parts, account))) {
       if (!(deferred.hasOtherThan(account) || pending.hasOtherThan(account))) break;
       pending.order.setBehind(first.queue);
       parts.onQueueBehind?.(present(pending.find(first.number), "a due command"));
@@ -99,11 +99,11 @@ export function runDueCommands(parts: ScheduledParts, delivery: Delivery): numbe
 }
 
 /**
- * Runs due commands of the queues that are behind, one of each queue in turn, as far as the debts of their
+ * Runs due commands of the queues that are behind, one of each queue in turn, as far as the deficits of their
  * accounts allow. A queue without a due command returns to the common order.
  */
 export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void {
-  const { time, turns, operations, quota } = parts;
+  const { time, workLimiter, operations, quota } = parts;
   const { order } = present(time.commands.pending, "the schedule must exist");
   if ([...order.behind].some((queue) => order.dueIn(queue, time.now)))
     time.commands.recurring.follow(time.now);
@@ -113,7 +113,7 @@ export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void
   for (const queue of order.behind) {
     const first = order.dueIn(queue, time.now);
     if (first === undefined) order.rejoin(queue);
-    else if (hasRoom(parts, count) && !turns.isAtLimit(debtorOf(parts, accountOfQueue(queue)))) {
+    else if (hasRoom(parts, count) && !workLimiter.isAtLimit(bucketOwnerOf(parts, accountOfQueue(queue)))) {
       runCommand(parts, first, delivery);
       count += 1;
       // The queue moves to the end, where this loop meets it again.
@@ -124,10 +124,10 @@ export function runQueuesBehind(parts: ScheduledParts, delivery: Delivery): void
 
 /**
  * The identity that takes turns for a caller's scheduled commands. They run before the calls of their round, so with
- * one debt for both, a chain of costly commands would leave its account no turn. The store limits that debt instead.
+ * one bucket for both, a chain of costly commands would leave its account no turn. The store limits that work instead.
  */
-function debtorOf({ parameters, time }: ScheduledParts, caller: Digest): Digest {
-  if (!rulesOf(parameters).scheduledDebts || time.leaseTime !== undefined) return caller;
+function bucketOwnerOf({ parameters, time }: ScheduledParts, caller: Digest): Digest {
+  if (!rulesOf(parameters).scheduledBuckets || time.leaseTime !== undefined) return caller;
   const account = accountOf(caller);
   return account.slice(0, -1) + String.fromCharCode(account.charCodeAt(DIGEST_BYTES - 1) ^ 1);
 }
@@ -138,7 +138,7 @@ function hasRoom({ operations }: ScheduledParts, count: number): boolean {
 }
 
 function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: Delivery): void {
-  const { time, turns, operations, hash, onScheduledFailure } = parts;
+  const { time, workLimiter, operations, hash, onScheduledFailure } = parts;
   const { budgets } = time.commands;
   const scheduled = time.commands.take(place.number);
   // These bytes are shorter than any request, so no request has this digest.
@@ -160,9 +160,9 @@ function runCommand(parts: ScheduledParts, place: QueuedPlace, { seq, entry }: D
   const { units } = operations.work;
   parts.onWork(units - before);
   parts.quota.sequences?.charge(scheduled.caller);
-  const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDebtMax);
-  const debt = Math.max(charged - before, budgets?.isUsedUp(place) ? QUEUE_LIMITS.commandMin : 0);
-  if (debt > 0) turns.addDebt(debtorOf(parts, scheduled.caller), debt);
+  const charged = time.leaseTime === undefined ? units : Math.min(units, WORK_LIMITS.expiryDeficitMax);
+  const deficit = Math.max(charged - before, budgets?.isUsedUp(place) ? QUEUE_LIMITS.commandMin : 0);
+  if (deficit > 0) workLimiter.spend(bucketOwnerOf(parts, scheduled.caller), deficit);
   budgets?.spend(place, units - before);
   if (outcome !== null && time.commands.end(scheduled, outcome)) onScheduledFailure?.(scheduled, outcome);
 }

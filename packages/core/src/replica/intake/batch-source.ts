@@ -64,7 +64,7 @@ export class BatchSource implements Batches, EntryListener {
     this.timed.onDelivered(requestsOf(proposed, hash), requests);
     this.#pacer.onCompleted();
     handler.onDelivered(requests);
-    handler.gate.onDelivered(requests);
+    handler.admissionControl.onDelivered(requests);
   }
 
   /** Called when a batch of this replica can no longer be decided in its slot. */
@@ -99,7 +99,7 @@ export class BatchSource implements Batches, EntryListener {
       const batchBytes = this.window?.batchBytes ?? parameters.batchBytes;
       const held = count > 0 && (checkpointer.holds(queuedBytes) || !this.#hasRoom(queuedBytes, idle));
       const full = hasFullBatch || queuedBytes >= batchBytes;
-      if (!this.#pacer.ready({ count, full, idle, held, isCrowd: handler.gate.hasQueue }))
+      if (!this.#pacer.ready({ count, full, idle, held, isCrowd: handler.admissionControl.hasQueue }))
         return this.#mayPassDisk ? this.#lightBatch() : null;
       const requests = handler.takeBatch(batchBytes);
       this.#pacer.proposed(requests.length);

@@ -20,7 +20,7 @@ test.each([
       {
         orderer: { routing: { partitioned: true } },
         handler: {
-          gate: { onNotice() {}, isContendedFor: () => false },
+          admissionControl: { onNotice() {}, isContendedFor: () => false },
           coordinatorOf: () => 0,
           queue: { of: () => [{ bytes: { length: bytes } }] },
         },
@@ -32,21 +32,24 @@ test.each([
   },
 );
 
-test.each([0, 1])("a question for a place reaches the gate of replica 0 while replica %i is away", (away) => {
-  const ask = vi.fn();
-  const withdraw = vi.fn();
-  const refuse = vi.fn();
-  const notices = new ClientNotices(
-    { self: 0 } as never,
-    {} as never,
-    {
-      orderer: { routing: { away: [away] } },
-      handler: { gate: { ask, withdraw } },
-      responder: { refuse },
-    } as never,
-  );
-  for (const uploadBytes of [100, 0])
-    notices.answer({ client: "a", isOverdue: true, requests: [], uploadBytes });
-  expect([ask.mock.calls, withdraw.mock.calls]).toEqual([[["a", 100, true]], [["a", true]]]);
-  expect(refuse.mock.calls.map(([, code]) => code)).toEqual(away === 0 ? [RefusalCode.NoHome] : []);
-});
+test.each([0, 1])(
+  "a request for a credit reaches the admission control of replica 0 while replica %i is away",
+  (away) => {
+    const ask = vi.fn();
+    const withdraw = vi.fn();
+    const refuse = vi.fn();
+    const notices = new ClientNotices(
+      { self: 0 } as never,
+      {} as never,
+      {
+        orderer: { routing: { away: [away] } },
+        handler: { admissionControl: { ask, withdraw } },
+        responder: { refuse },
+      } as never,
+    );
+    for (const uploadBytes of [100, 0])
+      notices.answer({ client: "a", isOverdue: true, requests: [], uploadBytes });
+    expect([ask.mock.calls, withdraw.mock.calls]).toEqual([[["a", 100, true]], [["a", true]]]);
+    expect(refuse.mock.calls.map(([, code]) => code)).toEqual(away === 0 ? [RefusalCode.NoHome] : []);
+  },
+);

@@ -46,11 +46,11 @@ export class ClientNotices implements EntryListener {
     return Math.max(clients.latest(client), lastOrdered(client, clients, time));
   }
 
-  /** The present notice for a client. The gate takes it as sent. */
+  /** The present notice for a client. Admission control takes it as sent. */
   of(client: Digest): Notice {
     const latest = this.latestOf(client);
     const assigns = this.#parts.orderer.routing.partitioned;
-    this.#parts.handler.gate.onNotice(client);
+    this.#parts.handler.admissionControl.onNotice(client);
     return { client, latest, assigns, queue: this.#report(client) };
   }
 
@@ -82,7 +82,7 @@ export class ClientNotices implements EntryListener {
 
   /** Answers an inquiry. An inquiry has no signature, so it adds no request to the queue. */
   answer({ client, isOverdue, requests, uploadBytes }: Inquiry): void {
-    if (uploadBytes !== undefined) return this.#answerAtGate(client, uploadBytes, isOverdue);
+    if (uploadBytes !== undefined) return this.#answerCreditRequest(client, uploadBytes, isOverdue);
     const { handler, responder } = this.#parts;
     const ordered = lastOrdered(client, this.#state.clients, this.#state.time);
     const passed = requests.filter((each) => each.timestamp <= ordered && !this.#replyAgain(client, each));
@@ -97,12 +97,12 @@ export class ClientNotices implements EntryListener {
     this.send(client, { lacks, passed: passed.map(({ digest }) => digest) });
   }
 
-  #answerAtGate(client: Digest, bytes: number, isOverdue: boolean): void {
+  #answerCreditRequest(client: Digest, bytes: number, isOverdue: boolean): void {
     const { handler, orderer, responder } = this.#parts;
-    if (bytes === 0) return handler.gate.withdraw(client, isOverdue);
+    if (bytes === 0) return handler.admissionControl.withdraw(client, isOverdue);
     if (orderer.routing.away.includes(this.#context.self))
       responder.refuse({ client, timestamp: 0 }, RefusalCode.NoHome);
-    handler.gate.ask(client, bytes, isOverdue);
+    handler.admissionControl.ask(client, bytes, isOverdue);
   }
 
   /**
@@ -150,7 +150,7 @@ export class ClientNotices implements EntryListener {
     return {
       wait: window.rate > 0 ? (handler.queuedBytes * 1e6) / window.rate : 0,
       batchBytes: isLimited ? window.batchBytes : 0,
-      ...(handler.gate.isContendedFor(client) && { isContended: true }),
+      ...(handler.admissionControl.isContendedFor(client) && { isContended: true }),
       isProgressing:
         coordinator === self || holdsLong
           ? hasDelivered || awaitsValues || links.areSaturated || transit?.isCrowded === true

@@ -42,14 +42,14 @@ class Stage {
   away: number[] = [];
   admitted = true;
   awaitsReady = true;
-  isAdmission = false;
+  isReadmission = false;
   isMoving = true;
   now = 0;
 
-  constructor(sole: number | null = 0, isGated = false) {
+  constructor(sole: number | null = 0, hasAdmissionControl = false) {
     this.sole = sole;
     const stage = this;
-    const { time, turns, users } = createExecutionState({
+    const { time, workLimiter, users } = createExecutionState({
       self: SELF,
       hash: digestOf,
       service: new KeyValue(),
@@ -79,7 +79,7 @@ class Stage {
     };
     const context = {
       self: SELF,
-      links: isGated ? { now: () => this.now } : undefined,
+      links: hasAdmissionControl ? { now: () => this.now } : undefined,
       outbox: { push: ({ reply }: { reply: Reply }) => void this.replies.push(reply) },
       port: {
         send: (to: number, message: Forward) =>
@@ -89,18 +89,18 @@ class Stage {
       },
       parameters: defaultParameters(3, {
         pipeline: 4,
-        intakeBytesMax: isGated ? 2 ** 24 : 4096,
+        intakeBytesMax: hasAdmissionControl ? 2 ** 24 : 4096,
         batchBytes: 1000,
       }),
     } as never;
     const state = {
       time,
-      turns,
+      workLimiter,
       users,
       clients: this.clients,
       executor: {
         maySubmit: () => this.admitted,
-        isAdmission: () => this.isAdmission,
+        isReadmission: () => this.isReadmission,
         wouldAdmit: () => this.awaitsReady,
         isTooFarAhead: () => false,
         admits: () => true,
@@ -297,13 +297,13 @@ test.each(["Ready", "readmission"])(
   "the wait for a %s outlasts other requests of its host, and ends when the request is no longer wanted",
   (kind) => {
     const stage = new Stage();
-    stage.isAdmission = kind === "readmission";
+    stage.isReadmission = kind === "readmission";
     const fields = readyFields(alice, { epoch: 1, serial: 1, change: alice });
     const ready = Object.assign(
       Request.create(fields, digestOf, () => new Uint8Array(64)),
       { valid: true },
     );
-    stage.handler.onForward(2, new Forward(stage.isAdmission ? request(alice, 2) : ready));
+    stage.handler.onForward(2, new Forward(stage.isReadmission ? request(alice, 2) : ready));
     const wait = stage.expected.find(({ client }) => client !== alice)?.client ?? "";
     stage.handler.onTaken(alice, 1_000);
     expect(stage.handler.forward(wait)).toBe(true);
@@ -366,7 +366,7 @@ test.each([
   [false, [3]],
   [true, []],
 ])(
-  "a request without a place waits for an execution; if its client is leaving (%s), the next batch is %j",
+  "a request without a credit waits for an execution; if its client is leaving (%s), the next batch is %j",
   (leaves, batch) => {
     const stage = new Stage(null, true);
     const client = clientOf("b", SELF);
@@ -378,7 +378,7 @@ test.each([
   },
 );
 
-test("the waiting requests of a client that has moved away through another replica take no places", () => {
+test("the waiting requests of a client that has moved away through another replica take no credits", () => {
   const stage = new Stage(null, true);
   const client = clientOf("b", SELF);
   for (const timestamp of [1, 2, 3, 4]) stage.handler.submit(request(client, timestamp, 100_000));
@@ -396,12 +396,12 @@ test.each([
 ])("an assignment that %s is late: %s", (_, isMoving) => {
   const stage = new Stage(null, true);
   const { handler } = stage;
-  const { places } = handler.gate.report();
-  handler.gate.ask(alice, 100);
+  const { places } = handler.admissionControl.report();
+  handler.admissionControl.ask(alice, 100);
   handler.submit(request(alice, 1));
   handler.onLeaving({ client: alice, coordinator: SELF });
   stage.isMoving = isMoving;
   stage.now = 3_000_000;
   handler.renew();
-  expect(handler.gate.report().places < places).toBe(isMoving);
+  expect(handler.admissionControl.report().places < places).toBe(isMoving);
 });

@@ -35,7 +35,9 @@ export class RequestPolicy {
 
   /** Whether a replica has signed the request with its host key. */
   isOfHost(request: Request): boolean {
-    return request.mayBeControl && (this.#state.executor.isAdmission(request) || this.isHostRequest(request));
+    return (
+      request.mayBeControl && (this.#state.executor.isReadmission(request) || this.isHostRequest(request))
+    );
   }
 
   /** Whether the request is ordered, and waits for its turn or for the agreed time. */

@@ -136,7 +136,7 @@ test("a request that would take the encoded batch above 2 MiB begins the next ba
   expect([spell(queue.take(any)), spell(queue.take(any))]).toEqual([["a1"], ["a2"]]);
 });
 
-test("a request without a place is proposed once it is released, unless it has executed or its client has left", () => {
+test("a request without a credit is proposed once it is released, unless it has executed or its client has left", () => {
   const queue = new RequestQueue({ ...limits, mayEnter: () => false });
   const requests = ["a", "b", "c"].map((client) => request(client, 1));
   for (const each of requests) queue.add(each, true);
@@ -147,7 +147,7 @@ test("a request without a place is proposed once it is released, unless it has e
   expect(spell(queue.take(any))).toEqual(["a1"]);
 });
 
-test("the parked request of a client that moves here needs a place too", () => {
+test("the parked request of a client that moves here needs a credit too", () => {
   const queue = new RequestQueue({ ...limits, mayEnter: () => false });
   const parked = request("a", 1);
   queue.add(parked, false);

@@ -1,6 +1,6 @@
-import { isWithinShare } from "../../kernel/fair-share.ts";
 import { BULK_BYTES_MIN } from "../../kernel/flow.ts";
 import type { Digest } from "../../kernel/ids.ts";
+import { isWithinQuota } from "../../kernel/quotas.ts";
 import { type Callers, isUser } from "../../wire/clients/accounts.ts";
 import { BUNDLE_BYTES_MAX, REQUEST_BYTES_MAX, type Request } from "../../wire/clients/request.ts";
 import { LIMITS } from "../../wire/limits.ts";
@@ -35,8 +35,8 @@ export class RequestQueue {
    */
   readonly #parkedRequests = new Set<Request>();
   #parkedBytes = 0;
-  /** Requests of this replica's clients that wait at the gate. */
-  readonly #gated = new Set<Request>();
+  /** Requests of this replica's clients that wait for a credit. */
+  readonly #awaitingCredit = new Set<Request>();
   /** All queued, parked and proposed requests, by client and timestamp. */
   readonly #heldRequests = new Map<Digest, Map<number, Request>>();
   readonly #held = new RequestSizes();
@@ -88,9 +88,9 @@ export class RequestQueue {
     return "taken";
   }
 
-  /** Queues a request that has waited at the gate. Returns false if the request waits there no longer. */
+  /** Queues a request that has waited for a credit. Returns false if the request waits no longer. */
   release(request: Request): boolean {
-    const hasWaited = this.#gated.delete(request);
+    const hasWaited = this.#awaitingCredit.delete(request);
     if (hasWaited) this.#enqueue(request);
     return hasWaited;
   }
@@ -217,7 +217,7 @@ export class RequestQueue {
   /** Parks and returns the queued requests of the clients that are no longer `ours`. */
   yield(ours: (client: Digest) => boolean): readonly Request[] {
     this.renew();
-    const yielded = [...this.#queue, ...this.#gated].filter(({ client }) => !ours(client));
+    const yielded = [...this.#queue, ...this.#awaitingCredit].filter(({ client }) => !ours(client));
     this.#requeue(
       this.#queue.filter(({ client }) => ours(client)),
       false,
@@ -253,7 +253,9 @@ export class RequestQueue {
    * have not executed.
    */
   #restoreOrder(clients: ReadonlySet<Digest>): void {
-    const chains = [...clients].map((client) => this.of(client).filter((each) => !this.#gated.has(each)));
+    const chains = [...clients].map((client) =>
+      this.of(client).filter((each) => !this.#awaitingCredit.has(each)),
+    );
     const front = chains.filter((held) => held.some(({ predecessor }) => predecessor > 0)).flat();
     for (const request of front) this.#unpark(request);
     if (front.length > 0) this.#queue = [...new Set([...front, ...this.#queue])];
@@ -293,7 +295,7 @@ export class RequestQueue {
     const total = held.total - this.#parkedBytes + bytes.length;
     if (2 * total <= bytesMax && (this.#limits.callerOf === undefined || !isUser(caller))) return true;
     if (held.ofAccount(caller) === 0) return total <= bytesMax;
-    return isWithinShare(held.counted(caller, bytes.length), total, bytesMax);
+    return isWithinQuota(held.counted(caller, bytes.length), total, bytesMax);
   }
 
   /** The held request with the same client, timestamp and digest. */
@@ -308,13 +310,13 @@ export class RequestQueue {
 
   #park(request: Request): void {
     if (!this.#isHeld(request) || this.#parkedRequests.has(request)) return;
-    this.#gated.delete(request);
+    this.#awaitingCredit.delete(request);
     this.#parkedRequests.add(request);
     this.#parkedBytes += request.bytes.length;
   }
 
   #unpark(request: Request): void {
-    this.#gated.delete(request);
+    this.#awaitingCredit.delete(request);
     if (this.#parkedRequests.delete(request)) this.#parkedBytes -= request.bytes.length;
   }
 
@@ -345,7 +347,7 @@ export class RequestQueue {
 
   #enter(request: Request): void {
     this.#unpark(request);
-    if (this.#limits.mayEnter?.(request) === false) this.#gated.add(request);
+    if (this.#limits.mayEnter?.(request) === false) this.#awaitingCredit.add(request);
     else this.#enqueue(request);
   }
 

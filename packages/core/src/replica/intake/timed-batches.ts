@@ -20,7 +20,7 @@ import type { RequestHandler } from "./request-handler.ts";
 /** While this many batches wait, or the bytes of the largest batch, further requests stay in the queue. */
 const WAITING_MAX = 16;
 /** A batch waits for readings for this part of `suspicionDelay`. */
-const WAIT_SHARE = 1 / 4;
+const WAIT_FRACTION = 1 / 4;
 /** After a wait in vain, batches get no readings for this many status periods. */
 const PAUSE_PERIODS = 5;
 /** After a reference has not completed the readings of a batch, the peers are asked for this many status periods. */
@@ -195,6 +195,6 @@ export class TimedBatches {
     if (oldest === this.#timed) return;
     this.#timed = oldest;
     if (oldest === undefined) port.cancelTimer(READINGS_TIMER);
-    else port.setTimer(READINGS_TIMER, Math.ceil(WAIT_SHARE * parameters.suspicionDelay));
+    else port.setTimer(READINGS_TIMER, Math.ceil(WAIT_FRACTION * parameters.suspicionDelay));
   }
 }

@@ -26,7 +26,7 @@ import { Milestones } from "../../wire/peers/milestones.ts";
 import { CheckpointProof } from "../../wire/peers/progress.ts";
 import { FetchNodes, StateDeclined, StatePages } from "../../wire/peers/state-transfer.ts";
 import type { Hash } from "../../wire/value.ts";
-import type { MemoryOrigin } from "../base/memory-check.ts";
+import type { MemoryOrigin } from "../base/rollback-detection.ts";
 import { STATUS_TIMER, TRANSFER_TIMER } from "../base/root-timers.ts";
 import type { RestoredCheckpoint } from "../checkpoints/checkpointer.ts";
 import { isTreeOnDisk, rootIn, savedTransfer, TREE_LEAVES } from "../checkpoints/forms/tree-form.ts";

@@ -1,6 +1,6 @@
 import type { DeviceResult, Procedure } from "../../kernel/procedure.ts";
-import type { ApprovedChange } from "../../wire/members/change.ts";
-import type { MemoryOrigin } from "../base/memory-check.ts";
+import type { ApprovedReconfiguration } from "../../wire/members/reconfiguration.ts";
+import type { MemoryOrigin } from "../base/rollback-detection.ts";
 
 /** What a machine does in its epoch. Only a `member` runs a `Replica`. The others run a `Learner`. */
 export type Role = "member" | "fetching" | "joining" | "leaving";
@@ -58,7 +58,7 @@ export interface DiskPorts {
 export interface RunPorts {
   readonly role: Role;
   /** Called when a change becomes pending, or with null when it is cancelled. */
-  onChange(pending: ApprovedChange | null): void;
+  onChange(pending: ApprovedReconfiguration | null): void;
   /** Called when a joining machine has the state, and so may say that it is ready. */
   onCaughtUp(): void;
   /** Runs steps after the present event and after all earlier steps, unless this run has ended by then. */

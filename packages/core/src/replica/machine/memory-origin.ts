@@ -1,4 +1,4 @@
-import type { MemoryOrigin } from "../base/memory-check.ts";
+import type { MemoryOrigin } from "../base/rollback-detection.ts";
 
 /** Whether a replica's signer has run before this start. An external signer reports this to the replica. */
 export type SignerPast = "missing" | "never-started" | "started";
@@ -18,7 +18,7 @@ export interface StartFacts {
     readonly bootEpoch: number;
     readonly past: SignerPast;
     readonly isExternal: boolean;
-    /** Whether the signer is still in an earlier epoch. */
+    /** Whether the signer is still in an earlier epoch, and must advance to this one. */
     readonly advances: boolean;
   };
 }

@@ -50,7 +50,7 @@ class Stage {
             },
             handler: {
               coordinatorOf: (client) => this.#places.get(client) ?? 0,
-              gate: { isContended: false, asks: () => [] },
+              admissionControl: { isContended: false, asks: () => [] },
               queue: {
                 held: () => this.#requestsAt(self),
                 yield: (ours) => clients.map((client) => ours(client) || this.parked.add(client)),
@@ -176,7 +176,7 @@ test("where a batch takes 5 s, a replica keeps its clients until it is two batch
   expect(stage.run(1)).toEqual([0, 3, 3]);
 });
 
-test("many sessions with few bytes each get no advice, because the gates spread them", () => {
+test("many sessions with few bytes each get no advice, because admission control spreads them", () => {
   const stage = new Stage([40, 0, 0, 0]);
   for (let client = 0; client < 40; client += 1) stage.light.add(`c${client}`);
   expect(stage.run(3)).toEqual([40, 0, 0, 0]);

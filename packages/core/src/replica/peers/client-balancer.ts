@@ -57,7 +57,7 @@ class Laggards {
 
 const ACTIVE_BYTES_MIN = 64;
 /** A session is busy if it sends at least this share of the median session's bytes. */
-const BUSY_SHARE = 0.25;
+const BUSY_FRACTION = 0.25;
 /**
  * The status periods that a client gets to follow advice, and then to show its load at the new coordinator.
  */
@@ -85,7 +85,7 @@ interface BalancerParts {
   readonly status: Pick<StatusExchange, "peers">;
   readonly notices: Pick<ClientNotices, "send">;
   readonly handler: Pick<RequestHandler, "coordinatorOf"> & {
-    readonly gate: { readonly isContended: boolean; asks(): Iterable<SizedRequest> };
+    readonly admissionControl: { readonly isContended: boolean; asks(): Iterable<SizedRequest> };
     readonly queue: {
       held(): Iterable<SizedRequest>;
       yield(ours: (client: ClientId) => boolean): unknown;
@@ -189,7 +189,7 @@ export class ClientBalancer {
     const { handler } = this.#parts;
     const holders = new Set<ClientId>();
     let total = 0;
-    for (const { client, bytes } of [...handler.queue.held(), ...handler.gate.asks()]) {
+    for (const { client, bytes } of [...handler.queue.held(), ...handler.admissionControl.asks()]) {
       if (handler.coordinatorOf(client) !== self) continue;
       const session = this.#sessions.get(client) ?? this.#add(client);
       session.bytes = Math.max(session.bytes, bytes.length);
@@ -200,11 +200,12 @@ export class ClientBalancer {
     return [total, holders.size];
   }
 
-  /** The gates spread many sessions with few bytes each. Advice for each of these would fill the link. */
+  /** Admission control spreads many sessions with few bytes each. Advice for each of these would fill the link. */
   #isCrowd(heldBytes: number, holders: number): boolean {
     const { faults } = this.#context;
     const { handler } = this.#parts;
-    const areMany = handler.gate.isContended || this.#sessions.size > CROWD.sessionsPerReplica * faults.n;
+    const areMany =
+      handler.admissionControl.isContended || this.#sessions.size > CROWD.sessionsPerReplica * faults.n;
     return areMany && heldBytes <= CROWD.bytesEach * holders;
   }
 
@@ -239,7 +240,7 @@ export class ClientBalancer {
    * coordinator's load.
    */
   #placements(): Placement[] {
-    const busyBytes = BUSY_SHARE * weightedMedian([...this.#sessions.values()].map(({ bytes }) => bytes));
+    const busyBytes = BUSY_FRACTION * weightedMedian([...this.#sessions.values()].map(({ bytes }) => bytes));
     return [...this.#sessions].map(([client, session]) => {
       const isSettling = this.#period - session.movedIn < SETTLE_PERIODS;
       return {

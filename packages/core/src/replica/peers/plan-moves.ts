@@ -5,7 +5,7 @@ import type { ClientId } from "../../wire/clients/client-id.ts";
  * Loads must differ by this many busy sessions and by this share, so that a move is never worth reversing.
  */
 const GAP_MIN = 1.5;
-const GAP_SHARE_MIN = 0.125;
+const GAP_FRACTION_MIN = 0.125;
 const MOVES_MAX = 1_024;
 /** Multiples of the golden ratio lie far apart on a circle. */
 const GOLDEN_RATIO = 0.618;
@@ -62,7 +62,7 @@ export function planMoves(
     // Coordinators that do not know each other's sessions yet must not all choose the same replica.
     const to = leastLoaded(all, Math.floor(from.id * GOLDEN_RATIO * n) % n);
     const moved = from.movable.pop();
-    if (moved === undefined || from.load - to.load < Math.max(GAP_MIN, GAP_SHARE_MIN * to.load)) break;
+    if (moved === undefined || from.load - to.load < Math.max(GAP_MIN, GAP_FRACTION_MIN * to.load)) break;
     from.load -= moved.weight;
     to.load += moved.weight;
     moves.push({ client: moved.client, from: from.id, to: to.id });

@@ -187,7 +187,7 @@ export class ReadRouter {
     const { self, faults, hash, outbox, port, jobs, callerOf, readCounts, runId } = context;
     if (runId === undefined) return undefined;
     const { served, results } = this;
-    const { epoch, events, turns } = this.#state;
+    const { epoch, events, workLimiter } = this.#state;
     const { work, traits } = served.runner;
     const runner = { work, traits, runBorrowed: results.read.bind(results) };
     const vouches = mayVouch(context) && faults.n <= VOUCHING_MEMBERS_MAX;
@@ -205,7 +205,7 @@ export class ReadRouter {
         lastEntry: () => (epoch.hasEnded ? null : served.lastEntry),
         hasReached: (position) => served.hasReached(position),
         serves: (caller, bundle) => served.serves(caller, bundle),
-        hasLongDebt: (payer) => turns.hasLongDebt(payer),
+        hasLongDeficit: (payer) => workLimiter.hasLongDeficit(payer),
       },
       vouches ? new BundleRunner(runner, events, hash, () => served.isOverdue) : undefined,
     );

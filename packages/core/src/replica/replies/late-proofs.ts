@@ -1,8 +1,8 @@
 import { ShareCollection } from "../../effects/share-collection.ts";
 import { BoundedMap } from "../../kernel/containers/bounded-map.ts";
-import { isWithinShare } from "../../kernel/fair-share.ts";
 import type { Digest, ReplicaId } from "../../kernel/ids.ts";
 import { present } from "../../kernel/invariant.ts";
+import { isWithinQuota } from "../../kernel/quotas.ts";
 import type { ExecutionClaim } from "../../wire/claim.ts";
 import { Holdings } from "../../wire/clients/accounts.ts";
 import { identityOf } from "../../wire/clients/client-id.ts";
@@ -70,7 +70,7 @@ export class LateProofs {
   ask(client: Digest, kept: KeptReply, needsProof: boolean): void {
     if (!needsProof && !this.#noteRepeat(client, kept)) return;
     const caller = this.#context.callerOf?.(identityOf(client)) ?? identityOf(client);
-    if (!isWithinShare(this.#asked.counted(caller, 1), this.#asked.total + 1, ALL_LATE_PROOFS_MAX)) return;
+    if (!isWithinQuota(this.#asked.counted(caller, 1), this.#asked.total + 1, ALL_LATE_PROOFS_MAX)) return;
 
     this.#asked.add(caller, 1);
     const { timestamp } = kept;

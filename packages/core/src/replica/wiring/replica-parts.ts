@@ -1,10 +1,10 @@
 import type { Orderer } from "../../ordering/orderer.ts";
-import type { MemoryCheck } from "../base/memory-check.ts";
+import type { RollbackDetection } from "../base/rollback-detection.ts";
 import type { CheckpointWork } from "../checkpoints/checkpoint-work.ts";
 import type { Checkpointer } from "../checkpoints/checkpointer.ts";
 import type { ClockReader } from "../clock/clock-reader.ts";
 import type { Epochs } from "../epochs/epochs.ts";
-import type { Readmission } from "../epochs/readmission.ts";
+import type { ReadmissionRequester } from "../epochs/readmission.ts";
 import type { EntryStep } from "../execution/entry-step.ts";
 import type { ExecutionState } from "../execution/execution-state.ts";
 import type { BatchSource } from "../intake/batch-source.ts";
@@ -22,7 +22,7 @@ export interface ReplicaParts {
   readonly context: ReplicaContext;
   readonly state: ExecutionState;
   /** Null if the driver cannot start from an old copy of its data. */
-  readonly memory: MemoryCheck | null;
+  readonly rollbackDetection: RollbackDetection | null;
   readonly orderer: Orderer;
   readonly proofs: ExecutionProofs;
   readonly checkpointer: Checkpointer;
@@ -34,7 +34,7 @@ export interface ReplicaParts {
   readonly status: StatusExchange;
   readonly reads: ReadRouter;
   readonly epochs: Epochs;
-  readonly readmission: Readmission;
+  readonly readmission: ReadmissionRequester;
   /** Undefined if the driver does not measure its links, or if one replica proposes all commands. */
   readonly balancer: ClientBalancer | undefined;
   readonly pump: Pump;

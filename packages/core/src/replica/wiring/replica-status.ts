@@ -39,7 +39,7 @@ export interface ReplicaStatus {
   readonly transfer: TransferProgress | null;
   /** Number of state transfers completed since the start. */
   readonly transfers: number;
-  /** The current configuration, which is the number of executed admissions (hybster.md 10.1). */
+  /** The current configuration, which is the number of executed readmissions (hybster.md 10.1). */
   readonly configuration: Configuration;
   /**
    * The first configuration that contains this replica's trusted subsystem; null until the subsystem is

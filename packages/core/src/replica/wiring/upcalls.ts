@@ -30,7 +30,7 @@ export class Upcalls implements OrdererSuperior {
     if (state.epoch.hasEnded) return;
     context.history?.onAssigned(orderer.executed + 1, request);
     const former = handler.coordinatorOf(request.client);
-    handler.gate.setMoving(request.client, false);
+    handler.admissionControl.setMoving(request.client, false);
     if (!state.executor.assign(request)) return;
     orderer.routing.left?.(former);
     handler.onAssigned(request.client);
@@ -123,7 +123,7 @@ export class Upcalls implements OrdererSuperior {
     reads.onInstalled();
   }
 
-  // From the gate.
+  // From admission control.
 
   sendNotice(client: Digest, uploadWait?: Micros): void {
     this.#parts.notices.send(client, uploadWait === undefined ? {} : { uploadWait });

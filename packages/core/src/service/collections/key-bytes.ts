@@ -49,7 +49,7 @@ export function partsBytesMax(parts: readonly KeyPart[]): number {
   return size;
 }
 
-/** Writes parts, whose numbers must be finite. Returns the offset behind them. */
+/** Writes parts, whose numbers must be finite. Returns the offset after them. */
 export function writeParts(parts: readonly KeyPart[], bytes: Uint8Array, start: number): number {
   let at = start;
   for (let index = 0; index < parts.length; index += 1) {

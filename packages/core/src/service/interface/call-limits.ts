@@ -17,7 +17,7 @@ export interface CallLimits {
   readonly depthMax: number;
   /** The most arguments that one spread or `apply` passes. */
   readonly argumentsMax: number;
-  /** Whether computing adds to replicated debts. False if the program may take other steps on each machine. */
+  /** Whether computing adds to replicated deficits. False if the program may take other steps on each machine. */
   readonly isCharged: boolean;
   /** Whether the epoch lacks the rule `countsEngineWork`. */
   readonly skipsEngineWork?: boolean;

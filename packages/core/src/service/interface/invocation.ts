@@ -56,7 +56,7 @@ export interface EventFilter {
 
 /** The size of the replicated state, and its limits. */
 export interface StateSize {
-  /** The size with the history and the events. */
+  /** The size with the revision log and the events. */
   readonly storedBytes: number;
   /** The size that counts against the quota. */
   readonly countedBytes: number;

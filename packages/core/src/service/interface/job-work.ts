@@ -75,8 +75,8 @@ export interface JobWork {
   /** Cancels a job, and deletes a bounded part of what it has stored. Returns the units of work. */
   clear(number: number): number;
   /** The work by which jobs have exceeded their part of earlier rounds. */
-  debt(): number;
-  setDebt(units: number): void;
+  deficit(): number;
+  setDeficit(units: number): void;
   /** How many places the last command of a job had passed when a function threw; null if that is not known. */
   takeFailedAt(): number | null;
 }

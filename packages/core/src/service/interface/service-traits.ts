@@ -18,7 +18,7 @@ export interface CommandSteps {
   readonly unfinishedKey: Uint8Array;
 }
 
-/** How much of the history stays. */
+/** How much of the revision log stays. */
 export interface Retention {
   readonly bytesKept: number;
   /**
@@ -28,7 +28,7 @@ export interface Retention {
 }
 
 /** The past changes that a service keeps among its entries. It is valid until those entries change. */
-export interface KeptHistory {
+export interface KeptRevisions {
   readonly storedBytes: number;
   /** The part of `storedBytes` that is not compacted. */
   readonly countedBytes: number;
@@ -54,11 +54,11 @@ export interface ChangePage {
   readonly encoded: Uint8Array;
 }
 
-/** Reads a service's history outside the order. It is valid until the service's entries change. */
+/** Reads a service's revision log outside the order. It is valid until the service's entries change. */
 export interface PastChanges {
   /** The newest revision that gets no further changes. */
   readonly revision: number;
-  /** Reads as much of an executed span as fits one page. Undefined if the history lacks its beginning. */
+  /** Reads as much of an executed span as fits one page. Undefined if the revision log lacks its beginning. */
   read(span: ChangeSpan, workMax: number): ChangePage | undefined;
 }
 
@@ -100,11 +100,11 @@ export interface ServiceTraits {
   readonly indexBytesOf?: ((key: Uint8Array, value: Uint8Array) => number) | undefined;
   /** Whether the quota can refuse the events of a command that stores no data. */
   readonly countsLoneEvents: boolean;
-  /** Null if the service keeps no history yet. */
-  historyIn?(entries: Entries): KeptHistory | null;
+  /** Null if the service keeps no revision log yet. */
+  revisionsIn?(entries: Entries): KeptRevisions | null;
   /** Null unless records of feature level 9 can be moved now. A step moves a bounded number of them. */
   oldRecordsIn?(entries: Entries): { step(): void } | null;
-  /** Null while the service has no history that clients may read. */
+  /** Null while the service has no revision log that clients may read. */
   changesIn?(entries: Entries, context: Pick<Invocation, "restoreMark" | "work">): PastChanges | null;
   /** Whether a repeat of the command under its idempotency key executes again. */
   isTemporary(outcome: Outcome, command: Uint8Array): boolean;

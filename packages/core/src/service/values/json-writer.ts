@@ -1,5 +1,5 @@
 // Writes canonical JSON directly as UTF-8. A text would be made of many pieces, joined, and then encoded.
-// Each function takes the position at which it writes, and returns the position behind what it has written.
+// Each function takes the position at which it writes, and returns the position after what it has written.
 import { pooledBytes } from "../../wire/pooled-bytes.ts";
 import { utf8Length, writeUtf8 } from "../../wire/utf8.ts";
 import type { CheckedContainer, CheckedData } from "./checked-data.ts";

@@ -10,10 +10,10 @@ import { HOT_BYTES_MAX, HotNodes } from "../hot-nodes.ts";
 import { Branch, type Node } from "../node.ts";
 import { MemoryNodes } from "../node-store.ts";
 import { prove, verifyProof } from "../proof.ts";
-import { Sealing } from "../sealing.ts";
 import { StateTree } from "../state-tree.ts";
 import { encodeAmounts, numberOf } from "../totals.ts";
 import { ORDERED_PART } from "../tree-content.ts";
+import { TreeHashing } from "../tree-hashing.ts";
 import { STEP_COSTS } from "./moving-tree.ts";
 
 const SCANNED_PART = 4;
@@ -40,16 +40,16 @@ class Holder {
     this.tree = new StateTree(this.nodes, rulesOf({ featureLevel: 9 }));
   }
 
-  seal(): Branch {
+  hashTree(): Branch {
     const { root, replaced } = this.tree.capture();
-    new Sealing(root, this.nodes).advance(Number.POSITIVE_INFINITY);
+    new TreeHashing(root, this.nodes).advance(Number.POSITIVE_INFINITY);
     for (const node of replaced) this.dropped.add(typeof node === "number" ? node : node.id);
     return root;
   }
 
   /** Continues at level 10, with nothing in memory. */
   restart(): void {
-    const { id } = this.seal();
+    const { id } = this.hashTree();
     this.nodes = new HotNodes(digestOf, Object.assign(this.store, { end: this.nodes.end }), this.#cacheBytes);
     this.tree = new StateTree(this.nodes, rulesOf({ featureLevel: 10 }));
     this.tree.adopt(this.nodes.rootAt(id));
@@ -141,7 +141,7 @@ test.for(seedsFrom(1, 2))(
         writeTo(shaken.tree, other, model.get(other));
         if (random.chance(0.1)) compareRange(shaken, model, random);
         if (random.chance(seed % 2 === 0 ? 0.1 : 0.9)) scan();
-        if (random.chance(0.05)) shaken.seal();
+        if (random.chance(0.05)) shaken.hashTree();
         if (random.chance(0.05)) shaken.restart();
         shaken.nodes.reuseEvicted();
       }
@@ -154,7 +154,7 @@ test.for(seedsFrom(1, 2))(
       );
       for (const each of [steady, shaken]) each.tree.move?.step();
       expect(shaken.tree.move?.progress).toEqual(steady.tree.move?.progress);
-      if (isLast || random.chance(0.5)) expect(shaken.seal().digest).toBe(steady.seal().digest);
+      if (isLast || random.chance(0.5)) expect(shaken.hashTree().digest).toBe(steady.hashTree().digest);
     }
     expect(steps).toBeGreaterThan(5);
     while (position !== null) scan();
@@ -165,7 +165,7 @@ test.for(seedsFrom(1, 2))(
 
     // Every node that was ever saved is either in the new tree or has been dropped.
     for (const each of [steady, shaken]) {
-      const kept = idsBelow(each.nodes, each.seal());
+      const kept = idsBelow(each.nodes, each.hashTree());
       const all = Array.from({ length: each.nodes.end - 1 }, (_, index) => index + 1);
       expect(kept.sort((a, b) => a - b)).toEqual(all.filter((id) => !each.dropped.has(id)));
     }

@@ -7,8 +7,8 @@ import { DecodeError } from "../../wire/reader.ts";
 import { DamagedStateError, HotNodes } from "../hot-nodes.ts";
 import { type Branch, PAGE_BYTES_MAX } from "../node.ts";
 import { MemoryNodes } from "../node-store.ts";
-import { Sealing } from "../sealing.ts";
 import { pagesOf, StateTree } from "../state-tree.ts";
+import { TreeHashing } from "../tree-hashing.ts";
 import { checkPage, entriesOf } from "./page-bytes.ts";
 
 const RUNS = { numRuns: 50 };
@@ -53,12 +53,12 @@ function play(
   }
 }
 
-function seal(tree: StateTree, nodes: HotNodes): { root: Branch; digest: string; written: number } {
+function hashTree(tree: StateTree, nodes: HotNodes): { root: Branch; digest: string; written: number } {
   const { end } = nodes;
   const { root } = tree.capture();
-  const sealing = new Sealing(root, nodes);
-  while (!sealing.advance(1)) expect(sealing.done).toBe(false);
-  return { root, digest: sealing.digest, written: nodes.end - end };
+  const hashing = new TreeHashing(root, nodes);
+  while (!hashing.advance(1)) expect(hashing.done).toBe(false);
+  return { root, digest: hashing.digest, written: nodes.end - end };
 }
 
 /** Long values are compared by their digests. */
@@ -74,7 +74,7 @@ test("is a map", async () => {
       const tree = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, first);
-      seal(tree, nodes);
+      hashTree(tree, nodes);
       play(tree, twin, more);
       for (const step of [...first, ...more]) {
         const found = tree.get(step.key);
@@ -96,11 +96,11 @@ test("the tree's shape depends on its entries, and not on the order of changes",
       const tree = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, steps.slice(0, 40));
-      seal(tree, nodes);
+      hashTree(tree, nodes);
       play(tree, twin, steps.slice(40));
       const again = trieIn(others);
       for (const [hex, bytes] of [...twin].reverse()) again.put(Buffer.from(hex, "hex"), bytes);
-      expect(seal(again, others).digest).toBe(seal(tree, nodes).digest);
+      expect(hashTree(again, others).digest).toBe(hashTree(tree, nodes).digest);
     }),
     RUNS,
   );
@@ -155,16 +155,16 @@ test("the entries whose keys begin with a byte are found without the others", as
   );
 });
 
-test("a seal costs what has changed: one entry of many thousands is one page and the way to it", () => {
+test("hashing costs what has changed: one entry of many thousands is one page and the way to it", () => {
   const nodes = cold();
   const tree = trieIn(nodes);
   for (let i = 0; i < 20_000; i += 1) tree.put(utf8(`account/${i}`), new Uint8Array(100).fill(i));
-  expect(seal(tree, nodes).written).toBeGreaterThan(500);
-  expect(seal(tree, nodes).written).toBe(0);
+  expect(hashTree(tree, nodes).written).toBeGreaterThan(500);
+  expect(hashTree(tree, nodes).written).toBe(0);
   tree.put(utf8("account/7"), new Uint8Array(100).fill(7)); // The same value.
-  expect(seal(tree, nodes).written).toBe(0);
+  expect(hashTree(tree, nodes).written).toBe(0);
   tree.put(utf8("account/7"), new Uint8Array(100).fill(8));
-  expect(seal(tree, nodes).written).toBeLessThan(6);
+  expect(hashTree(tree, nodes).written).toBeLessThan(6);
 });
 
 test("memory holds no more than it may, and the disk gives back the rest", () => {
@@ -172,7 +172,7 @@ test("memory holds no more than it may, and the disk gives back the rest", () =>
   const nodes = new HotNodes(digestOf, disk, 200_000);
   const tree = trieIn(nodes);
   for (let i = 0; i < 10_000; i += 1) tree.put(utf8(`account/${i}`), new Uint8Array(100).fill(i));
-  const { root } = seal(tree, nodes);
+  const { root } = hashTree(tree, nodes);
   expect(root.length).toBeGreaterThan(1_000_000);
   for (let i = 0; i < 10_000; i += 1) {
     expect(tree.get(utf8(`account/${i}`))?.[0]).toBe(i % 256);
@@ -183,7 +183,7 @@ test("memory holds no more than it may, and the disk gives back the rest", () =>
   loaded.adopt(again.rootAt(root.id));
   expect(again.bytes).toBeLessThan(10_000);
   expect(contentOf(loaded)).toEqual(contentOf(tree));
-  expect(seal(loaded, again).digest).toBe(root.digest);
+  expect(hashTree(loaded, again).digest).toBe(root.digest);
 });
 
 test("a node that the disk lost, or gives back as something else, is found out, and nothing goes on after it", () => {
@@ -192,7 +192,7 @@ test("a node that the disk lost, or gives back as something else, is found out, 
     const nodes = cold(digestOf, disk);
     const tree = trieIn(nodes);
     for (let i = 0; i < 500; i += 1) tree.put(utf8(`account/${i}`), new Uint8Array(100).fill(i));
-    seal(tree, nodes);
+    hashTree(tree, nodes);
     expect(() => nodes.check()).not.toThrow();
     spoil(disk);
     expect(() => contentOf(tree)).toThrow(DamagedStateError);
@@ -233,7 +233,7 @@ test("the digest of a state, which no release may change", () => {
   const nodes = cold();
   const tree = trieIn(nodes);
   for (let i = 0; i < 300; i += 1) tree.put(utf8(`key ${i}`), new Uint8Array(i).fill(i));
-  expect(Buffer.from(seal(tree, nodes).digest, "latin1").toString("hex")).toMatchInlineSnapshot(
+  expect(Buffer.from(hashTree(tree, nodes).digest, "latin1").toString("hex")).toMatchInlineSnapshot(
     `"0f3f530595ae15e44b83e1d380a3f82a1fa84ab029d9e72d303226c3380cd880"`,
   );
 });
@@ -262,7 +262,7 @@ test("a checkpoint stays readable while later pages take the buffers of its page
       const older = trieIn(nodes);
       const twin = new Map<string, Uint8Array>();
       play(tree, twin, first);
-      older.adopt(seal(tree, nodes).root);
+      older.adopt(hashTree(tree, nodes).root);
       const saved = listOf(twin);
       play(tree, twin, more);
       expect([contentOf(older), contentOf(tree)]).toEqual([saved, listOf(twin)]);

@@ -159,7 +159,7 @@ export class TrieBranch extends Branch {
 
   encode(): Uint8Array {
     const encoded = writeBranch(this).finish();
-    // The size counts in the cache, so it is set only while the branch is sealed.
+    // The size counts in the cache, so it is set only while the branch is hashed.
     if (this.digest === null) this.branchBytes = encoded.length;
     return encoded;
   }
@@ -284,7 +284,7 @@ function writeBranch({ cells, depth, sorted }: TrieBranch): Writer {
   for (const node of children) {
     const isSorted = node === SORTED_CELL;
     const { digest, length, pages } = isSorted ? (sorted as SortedBranch) : node;
-    invariant(digest !== null, "a branch is sealed after what is below it");
+    invariant(digest !== null, "a branch is hashed after what is below it");
     out.u8(node.depth - depth + (node instanceof TrieBranch ? IS_BRANCH : 0) + (isSorted ? IS_SORTED : 0));
     out.digest(digest).u48(length).u32(pages);
   }

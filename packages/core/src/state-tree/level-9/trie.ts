@@ -186,7 +186,7 @@ export class Trie implements TreeContent {
     return scanPage(this.#nodes, this.#root, part, position);
   }
 
-  /** A sealed branch knows the size of its pages, so only the pages directly below the root are read. */
+  /** A hashed branch knows the size of its pages, so only the pages directly below the root are read. */
   #measureParts(): void {
     const sizes = this.#partBytes;
     for (const [cell, node] of childrenOf(cellsOf(this.#nodes, this.#root), 0)) {

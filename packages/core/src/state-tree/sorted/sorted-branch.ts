@@ -58,7 +58,7 @@ export class SortedBranch extends Branch {
     return (this.#ids as number[]).length;
   }
 
-  /** The size of the table without sums. Unlike the table's size, it does not depend on when the branch was sealed. */
+  /** The size of the table without sums. Unlike the table's size, it does not depend on when the branch was hashed. */
   get boundsBytes(): number {
     let bytes = this.count * (ENTRY_BYTES + AT.sums);
     for (let slot = 0; slot < this.count; slot += 1)

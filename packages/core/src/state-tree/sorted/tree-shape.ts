@@ -8,7 +8,7 @@ import { SortedPage } from "./sorted-page.ts";
 import { Span } from "./span.ts";
 
 /** Neighbours are joined if together they fill at most this share of a node, so that they are not split again soon. */
-const JOINED_SHARE = 0.75;
+const JOINED_FRACTION = 0.75;
 /** A branch that has lost a child and has fewer than these looks for a neighbour to join. */
 const CHILDREN_FEW = 8;
 /** Every branch but the root has at least so many children. The height is therefore logarithmic for any keys. */
@@ -18,7 +18,7 @@ const LOWEST_BOUND = new Span();
 
 /**
  * The nodes of a sorted tree: copies them before a change, and splits and joins them. No decision depends on
- * captures, on sealing or on the cache. The methods take the slots of a path from the root.
+ * captures, on hashing or on the cache. The methods take the slots of a path from the root.
  */
 export class TreeShape {
   root: SortedBranch;
@@ -114,7 +114,7 @@ export class TreeShape {
   #joinPages(parent: SortedBranch, first: number): boolean {
     if (first < 0 || first + 1 === parent.count) return false;
     const right = parent.child(first + 1) as SortedPage;
-    if (parent.child(first).length + right.length > JOINED_SHARE * PAGE_BYTES_MAX) return false;
+    if (parent.child(first).length + right.length > JOINED_FRACTION * PAGE_BYTES_MAX) return false;
     const left = this.#openPage(parent, first);
     this.#nodes.loadPage(right);
     this.#changes.bytes += right.bytesBefore(right.count);
@@ -219,7 +219,7 @@ function isOverfull(branch: SortedBranch): boolean {
 
 function areSmall(one: SortedBranch, other: SortedBranch): boolean {
   return (
-    one.count + other.count <= JOINED_SHARE * CHILDREN_MAX &&
-    one.boundsBytes + other.boundsBytes <= JOINED_SHARE * PAGE_BYTES_MAX
+    one.count + other.count <= JOINED_FRACTION * CHILDREN_MAX &&
+    one.boundsBytes + other.boundsBytes <= JOINED_FRACTION * PAGE_BYTES_MAX
   );
 }

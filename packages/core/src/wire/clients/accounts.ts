@@ -1,8 +1,8 @@
 // Limits count by caller: the user of a certified key, or else the key. The users of an organisation have one
 // account together, and every other caller is an account by itself.
 import { Counts } from "../../kernel/counts.ts";
-import { isWithinShare } from "../../kernel/fair-share.ts";
 import type { Digest } from "../../kernel/ids.ts";
+import { isWithinQuota } from "../../kernel/quotas.ts";
 import { accountOf } from "./user-id.ts";
 
 /**
@@ -18,7 +18,7 @@ export interface Callers {
 }
 
 /**
- * In `isWithinShare`, a user's holdings count this often, so that one user reaches half of the organisation's
+ * In `isWithinQuota`, a user's holdings count this often, so that one user reaches half of the organisation's
  * share. Results depend on it.
  */
 export const USER_WEIGHT = 3;
@@ -28,7 +28,7 @@ export function isUser(caller: Digest): boolean {
   return accountOf(caller) !== caller;
 }
 
-/** What callers hold of a resource in which an organisation has the share of one key. */
+/** What callers hold of a resource in which an organisation has the quota of one key. */
 export class Holdings {
   /** Only this class changes it. */
   total = 0;
@@ -40,7 +40,7 @@ export class Holdings {
     return this.#held.get(accountOf(caller)) ?? 0;
   }
 
-  /** The amount that must be within a share if the caller takes `added` more. */
+  /** The amount that must be within a quota if the caller takes `added` more. */
   counted(caller: Digest, added = 0): number {
     const account = accountOf(caller);
     const own = (this.#held.get(caller) ?? 0) + added;
@@ -88,7 +88,7 @@ export class Rooms {
     const account = accountOf(caller);
     if (account === caller) return this.#keys.of(caller) + added <= key && this.#keys.total + added <= keys;
     if (this.#users.of(caller) + added > user) return false;
-    return isWithinShare(this.#organisations.of(account) + added, this.#users.total + added, users);
+    return isWithinQuota(this.#organisations.of(account) + added, this.#users.total + added, users);
   }
 
   /** Returns false, and counts nothing, if there is no room. */

@@ -1,7 +1,7 @@
 import type { Check, ClientCheck, ClientStatement } from "../check.ts";
-import { admissionOf } from "../members/admission.ts";
 import { checksOfApprovals } from "../members/approval.ts";
-import { approvalChecks, changeOf } from "../members/change.ts";
+import { readmissionOf } from "../members/readmission.ts";
+import { approvalChecks, reconfigurationOf } from "../members/reconfiguration.ts";
 import type { AssignRequest } from "../peers/messages.ts";
 import {
   approvalStatement,
@@ -33,12 +33,13 @@ export function requestCheck(request: Request): ClientCheck {
 export function addRequestChecks(request: Request, checks: Check[]): void {
   if (request.valid === null) checks.push(requestCheck(request));
   if (!request.mayBeControl) return;
-  const change = changeOf(request);
+  const change = reconfigurationOf(request);
   if (change !== null) checks.push(...approvalChecks(change));
-  const admission = admissionOf(request);
-  if (admission === null) return;
-  const { replica, subsystem, approved } = admission;
-  if (admission.valid === null) checks.push({ type: "admission", replica, subsystem, subject: admission });
+  const readmission = readmissionOf(request);
+  if (readmission === null) return;
+  const { replica, subsystem, approved } = readmission;
+  if (readmission.valid === null)
+    checks.push({ type: "admission", replica, subsystem, subject: readmission });
   if (approved === null) return;
   checks.push(
     ...checksOfApprovals(approved.approvals, { type: "signerApproval", replacement: approved.digest }),

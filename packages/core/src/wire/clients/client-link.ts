@@ -29,7 +29,7 @@ export interface QueueReport {
    * whether it is receiving that coordinator's backlog.
    */
   readonly isProgressing: boolean;
-  /** Present while many clients wait at the gate. Without it, the notice is a standing permit. */
+  /** Present while many clients wait for a credit. Without it, the notice is a standing credit. */
   readonly isContended?: true;
 }
 
@@ -65,7 +65,7 @@ export interface Notice {
    */
   readonly passed?: readonly Digest[];
   /**
-   * The answer to `uploadBytes`: 0 permits the request. Otherwise the expected wait, which is 1 if it is
+   * The answer to `uploadBytes`: 0 is the credit for the request. Otherwise the expected wait, which is 1 if it is
    * unknown.
    */
   readonly uploadWait?: Micros;

@@ -46,7 +46,7 @@ export interface Inquiry {
   readonly isOverdue: boolean;
   /** In ascending order of their timestamps. */
   readonly requests: readonly Pick<Request, "timestamp" | "digest">[];
-  /** In an inquiry without requests: asks for a permit to send a request of this size. 0 withdraws that. */
+  /** In an inquiry without requests: asks for a credit to send a request of this size. 0 withdraws that. */
   readonly uploadBytes?: number;
 }
 

@@ -144,7 +144,7 @@ export function sizeOfAll(all: readonly Uint8Array[]): number {
   return all.reduce((sum, { length }) => sum + length, 0);
 }
 
-/** One replica's word that a query has the outcomes with this digest in the state after an entry. */
+/** One replica's statement that a query has the outcomes with this digest in the state after an entry. */
 export interface Hint {
   readonly id: number;
   readonly digest: Digest;

@@ -63,7 +63,7 @@ export interface VouchPath {
 /** The path in a tree of one leaf, whose root is that leaf. */
 export const SIGNED_ALONE: VouchPath = { index: 0, count: 1, siblings: [] };
 
-/** A member's word on a bundle's results in a state, which is no older than its state when it was asked. */
+/** A member's statement about a bundle's results in a state, which is no older than its state when it was asked. */
 export interface Vouch {
   readonly state: StateName;
   /** One for each result. An answer leaves them out if they are those of its results. */

@@ -9,7 +9,12 @@ import { Reader } from "../reader.ts";
 import type { Hash } from "../value.ts";
 import { Writer } from "../writer.ts";
 import type { Administrators } from "./approval.ts";
-import { APPROVED_CHANGE, type ApprovedChange, approvalChecks, isApproved } from "./change.ts";
+import {
+  APPROVED_RECONFIGURATION,
+  type ApprovedReconfiguration,
+  approvalChecks,
+  isApproved,
+} from "./reconfiguration.ts";
 
 /**
  * The proof that an epoch has ended, with the state and the description that begin the next
@@ -21,7 +26,7 @@ export interface Handover {
   /** The digest of the state's tree after that slot. */
   readonly state: Digest;
   /** The change that has ended the epoch, with the number and the description of the next epoch. */
-  readonly approved: ApprovedChange;
+  readonly approved: ApprovedReconfiguration;
   /** The certificate, combined from the shares of f + 1 members of the ended epoch. */
   readonly aggregate: Uint8Array;
 }
@@ -29,7 +34,7 @@ export interface Handover {
 const HANDOVER: Field<Handover> = record({
   slot: u48,
   state: digest,
-  approved: APPROVED_CHANGE,
+  approved: APPROVED_RECONFIGURATION,
   aggregate: certificate,
 });
 

@@ -19,9 +19,9 @@ export interface Admitted extends SubsystemIdentity {
 /** The record of a replica whose trusted subsystem has been replaced at least once. */
 export interface Member {
   readonly replica: ReplicaId;
-  /** Number of admissions of this replica since genesis. */
+  /** Number of readmissions of this replica since genesis. */
   readonly admissions: number;
-  /** The slot of the global order of the latest admission. */
+  /** The slot of the global order of the latest readmission. */
   readonly seq: SequenceNumber;
   /** The remembered identities, oldest first. */
   readonly identities: readonly Admitted[];
@@ -33,7 +33,7 @@ export interface Member {
  */
 export class Roster implements Message {
   readonly kind: MessageKind = MessageKind.Roster;
-  /** The newest configuration. Each admission increments it. */
+  /** The newest configuration. Each readmission increments it. */
   readonly configuration: Configuration;
   /** The replicas whose subsystem has been replaced, sorted by replica id. */
   readonly members: readonly Member[];
@@ -91,7 +91,7 @@ export class Roster implements Message {
   }
 }
 
-/** The roster of a cluster before its first admission. */
+/** The roster of a cluster before its first readmission. */
 export const GENESIS_ROSTER: Roster = new Roster(0, []);
 
 /** Encodes the roster as a page of the replicated state. */

@@ -3,7 +3,7 @@ import type { Writer } from "../writer.ts";
 
 const KEY_BYTES_MAX = 512;
 
-/** The identity and public keys that a new trusted subsystem presents to the cluster for admission. */
+/** The identity and public keys that a new trusted subsystem presents to the cluster for readmission. */
 export interface SubsystemIdentity {
   /**
    * Chosen at random together with the keys. Replica id and boot epoch form an identity, which is never
@@ -22,7 +22,7 @@ export interface SubsystemIdentity {
   readonly attestation: Uint8Array;
 }
 
-/** Writes an identity as part of an admission or of a roster. */
+/** Writes an identity as part of a readmission or of a roster. */
 export function writeIdentity(identity: SubsystemIdentity, out: Writer): void {
   const { bootEpoch, tier, identityKey, shareKey, shareProof, attestation } = identity;
   out.u48(bootEpoch).u8(tier).bytes(identityKey).bytes(shareKey).bytes(shareProof).bytes(attestation);

@@ -13,7 +13,7 @@ import { web } from "./web-platform.ts";
 const RETRY_MILLIS = 1_000;
 const RETRY_MILLIS_MAX = 15_000;
 /** A saved certificate is not used in the last tenth of its life. */
-const USABLE_SHARE = 0.9;
+const USABLE_FRACTION = 0.9;
 /** After these errors, no further try with the same key can succeed. */
 const FINAL: ReadonlySet<ErrorCode> = new Set(["SIGN_IN_REFUSED", "REVOKED"]);
 const LOADING: SignInSnapshot = { status: "loading" };
@@ -160,7 +160,7 @@ export class SharedSignIn implements SignIn {
       const { certificate, user } = await this.#saved.locked(async ({ key, grant }) => {
         if (grant === undefined || key?.id !== use.key.id)
           throw new DestinyError("SIGN_IN_REFUSED", "The session has ended. Sign in again.");
-        const isUsable = Date.now() - grant.receivedAt < USABLE_SHARE * grant.validMillis;
+        const isUsable = Date.now() - grant.receivedAt < USABLE_FRACTION * grant.validMillis;
         if (isUsable && grant.certificate !== use.given) return grant;
         const keep = (session: string) => this.#saved.write({ key, grant: { ...grant, session } });
         const renewed = await askGateway(

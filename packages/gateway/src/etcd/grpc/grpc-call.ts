@@ -1,6 +1,6 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders } from "node:http2";
 import protobuf from "protobufjs";
-import type { AddressShares } from "../../http/address-shares.ts";
+import type { AddressQuotas } from "../../http/address-quotas.ts";
 import { firstOf, takeBytes } from "../call.ts";
 import { etcdError, GrpcError, Status } from "../errors.ts";
 import type { Http2Stream } from "../http2/http2-stream.ts";
@@ -35,14 +35,14 @@ export class GrpcCall {
   #dueAt: number = Number.POSITIVE_INFINITY;
   #progress = 0;
   readonly #stream: Http2Stream;
-  readonly #heldBytes: AddressShares;
+  readonly #heldBytes: AddressQuotas;
   /** The prefix or the message that has partly arrived. */
   #partial: { readonly bytes: Buffer; filled: number; readonly free: (() => void) | null } | null = null;
   #drained: Promise<void> | undefined;
   /** Rejects the promise of `receiveOne`, while the request is arriving. */
   #rejectRequest: ((error: unknown) => void) | undefined;
 
-  constructor(stream: Http2Stream, address: string, heldBytes: AddressShares) {
+  constructor(stream: Http2Stream, address: string, heldBytes: AddressQuotas) {
     this.#stream = stream;
     this.headers = stream.headers;
     this.headers["token"] &&= firstOf(this.headers["token"]);
@@ -77,8 +77,8 @@ export class GrpcCall {
   }
 
   /**
-   * Counts bytes against the address's share until the stream closes. Throws a {@link GrpcError} if they
-   * exceed the share.
+   * Counts bytes against the address's quota until the stream closes. Throws a {@link GrpcError} if they
+   * exceed the quota.
    */
   hold(bytes: number): void {
     this.onClose(takeBytes(this.#heldBytes, this.address, bytes));

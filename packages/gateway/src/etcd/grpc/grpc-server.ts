@@ -6,7 +6,7 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import type { Address } from "@destiny/signer/connection/address";
 import { listen } from "@destiny/system/network/listen";
 import { Acceptor } from "../../http/acceptor.ts";
-import { AddressShares } from "../../http/address-shares.ts";
+import { AddressQuotas } from "../../http/address-quotas.ts";
 import type { GatewayTls } from "../../http/gateway-tls.ts";
 import { createHttpServer } from "../../http/http-server.ts";
 import type { RefusalLog } from "../../http/refusal-log.ts";
@@ -74,9 +74,9 @@ export class GrpcServer {
   readonly #connections: PortConnections;
   readonly #calls = new Set<GrpcCall>();
   readonly #streamingCalls = new Set<GrpcCall>();
-  readonly #sharesMax: Readonly<Record<"calls" | "streams", number>>;
-  readonly #shares: Readonly<Record<"calls" | "streams", AddressShares>>;
-  readonly #heldBytes = new AddressShares(GRPC_LIMITS.heldBytesMax);
+  readonly #quotasMax: Readonly<Record<"calls" | "streams", number>>;
+  readonly #quotas: Readonly<Record<"calls" | "streams", AddressQuotas>>;
+  readonly #heldBytes = new AddressQuotas(GRPC_LIMITS.heldBytesMax);
   #sweeper: NodeJS.Timeout | undefined;
   #port = 0;
 
@@ -84,8 +84,8 @@ export class GrpcServer {
     this.#options = options;
     const { callsMax: calls, room, refused } = options;
     const streams = GRPC_LIMITS.streamsPerCall * calls;
-    this.#sharesMax = { calls, streams };
-    this.#shares = { calls: new AddressShares(calls), streams: new AddressShares(streams) };
+    this.#quotasMax = { calls, streams };
+    this.#quotas = { calls: new AddressQuotas(calls), streams: new AddressQuotas(streams) };
     const connectionsMax = Math.min(GRPC_LIMITS.connectionsPerCall * calls, room?.etcd ?? Infinity);
     this.#connections = new PortConnections(connectionsMax, refused);
     this.#http1 = createHttpServer(GRPC_LIMITS.stallMillis, (request, response) =>
@@ -145,7 +145,7 @@ export class GrpcServer {
   #serveHttp2(socket: Socket): boolean {
     const address = socket.remoteAddress ?? "";
     // A client queues calls above this setting without a word, so it is above the limits that refuse.
-    const streamsMax = this.#sharesMax.calls + this.#sharesMax.streams + 100;
+    const streamsMax = this.#quotasMax.calls + this.#quotasMax.streams + 100;
     const session = serveHttp2(socket, streamsMax, (stream) =>
       isGrpc(stream.headers) ? this.#onCall(stream, address) : this.#onRequest(...http1ObjectsOf(stream)),
     );
@@ -212,8 +212,8 @@ export class GrpcServer {
   }
 
   #take(kind: "calls" | "streams", { address }: GrpcCall): () => void {
-    if (this.#shares[kind].hasRoom(address)) return this.#shares[kind].take(address);
-    const reason = `this address has reached its share of ${this.#sharesMax[kind]} ${kind} (--requests-max)`;
+    if (this.#quotas[kind].hasRoom(address)) return this.#quotas[kind].take(address);
+    const reason = `this address has reached its share of ${this.#quotasMax[kind]} ${kind} (--requests-max)`;
     this.#options.refused?.(address, `a call is refused, because ${reason}`);
     throw etcdError("busy", reason);
   }

@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
-import { AddressShares } from "../../http/address-shares.ts";
+import { AddressQuotas } from "../../http/address-quotas.ts";
 import { GrpcCall } from "../grpc/grpc-call.ts";
 import { serveHttp2 } from "./http2-session.ts";
 import type { Http2Stream } from "./http2-stream.ts";
@@ -161,5 +161,5 @@ test("of a repeated token, the first counts", async () => {
   const { client, streams, settle } = await dial();
   client.request({ token: ["a", "b"] });
   await settle();
-  expect(new GrpcCall(streams[0] as Http2Stream, "client", new AddressShares(1)).headers["token"]).toBe("a");
+  expect(new GrpcCall(streams[0] as Http2Stream, "client", new AddressQuotas(1)).headers["token"]).toBe("a");
 });

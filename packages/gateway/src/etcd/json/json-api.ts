@@ -1,6 +1,6 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
-import { AddressShares } from "../../http/address-shares.ts";
+import { AddressQuotas } from "../../http/address-quotas.ts";
 import { type Answer, JSON_TYPE, METRICS_TYPE } from "../../http/answer.ts";
 import { mayBeBrowser } from "../../http/browser-headers.ts";
 import { withoutQuery } from "../../http/target.ts";
@@ -36,14 +36,14 @@ interface JsonApiOptions extends Pick<GrpcServerOptions, "callsMax" | "unexpecte
 /** What etcd serves beside gRPC: the same methods as JSON, its version, its health and its metrics. */
 export class JsonApi {
   readonly #options: JsonApiOptions;
-  readonly #shares: Readonly<Record<Kind, AddressShares>>;
-  readonly #heldBytes = new AddressShares(GRPC_LIMITS.heldBytesMax);
+  readonly #quotas: Readonly<Record<Kind, AddressQuotas>>;
+  readonly #heldBytes = new AddressQuotas(GRPC_LIMITS.heldBytesMax);
   readonly #pipelined = new WeakMap<Socket, number>();
 
   constructor(options: JsonApiOptions) {
     this.#options = options;
-    const share = (): AddressShares => new AddressShares(options.callsMax);
-    this.#shares = { calls: share(), streams: share(), probes: share() };
+    const quota = (): AddressQuotas => new AddressQuotas(options.callsMax);
+    this.#quotas = { calls: quota(), streams: quota(), probes: quota() };
   }
 
   /**
@@ -118,11 +118,11 @@ export class JsonApi {
 
   /** A call counts until its work is done and its response has closed. */
   async #counted(kind: Kind, call: JsonCall, serve: () => Promise<void>): Promise<void> {
-    if (!this.#shares[kind].hasRoom(call.address)) {
-      const share = `${this.#options.callsMax} ${kind} (--requests-max)`;
-      throw etcdError("busy", `this address has reached its share of ${share}`);
+    if (!this.#quotas[kind].hasRoom(call.address)) {
+      const quota = `${this.#options.callsMax} ${kind} (--requests-max)`;
+      throw etcdError("busy", `this address has reached its share of ${quota}`);
     }
-    const free = this.#shares[kind].take(call.address);
+    const free = this.#quotas[kind].take(call.address);
     try {
       await serve();
     } finally {

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { IncomingHttpHeaders } from "node:http2";
 import { http } from "@destiny/system/network/http";
 import type protobuf from "protobufjs";
-import type { AddressShares } from "../../http/address-shares.ts";
+import type { AddressQuotas } from "../../http/address-quotas.ts";
 import { HttpError } from "../../http/http-error.ts";
 import { readBody } from "../../http/read-body.ts";
 import { destroyWhenStalled } from "../../http/stall.ts";
@@ -42,7 +42,7 @@ export class JsonCall implements Call {
   status: number | undefined;
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
-  readonly #heldBytes: AddressShares;
+  readonly #heldBytes: AddressQuotas;
   readonly #closeListeners: (() => void)[] = [];
   #isClosed = false;
   #needsDrain = false;
@@ -51,7 +51,7 @@ export class JsonCall implements Call {
   #stallTimer: NodeJS.Timeout | undefined;
   #drained: Promise<void> | undefined;
 
-  constructor(request: IncomingMessage, response: ServerResponse, heldBytes: AddressShares) {
+  constructor(request: IncomingMessage, response: ServerResponse, heldBytes: AddressQuotas) {
     const { headers, socket } = request;
     const token = firstOf(headers["grpc-metadata-token"]);
     this.headers = { ":authority": headers.host, authorization: headers.authorization, token };

@@ -26,7 +26,7 @@ export class WatchMemory extends StreamMemory {
     this.#revisionBytesMax = perAddressMax / 2;
   }
 
-  /** The room that `keep` would take. It is at most half of a share, so that any revision can pass. */
+  /** The room that `keep` would take. It is at most half of a quota, so that any revision can pass. */
   costOf({ name, events }: LargeRevision): number {
     if (this.#kept.has(name)) return 0;
     return Math.min(

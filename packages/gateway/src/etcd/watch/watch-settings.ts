@@ -1,4 +1,4 @@
-import { AddressShares } from "../../http/address-shares.ts";
+import { AddressQuotas } from "../../http/address-quotas.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import { GRPC_LIMITS } from "../limits.ts";
 import { QuorumProbe } from "../quorum-probe.ts";
@@ -17,7 +17,7 @@ export function createWatchSettings(
     store,
     feeds: new WatchFeeds(store),
     quorum: new QuorumProbe(store),
-    places: new AddressShares(GRPC_LIMITS.watchesMax),
+    places: new AddressQuotas(GRPC_LIMITS.watchesMax),
     memory: new WatchMemory(GRPC_LIMITS.unreadBytesMax),
     streams,
     unexpected,

@@ -4,7 +4,7 @@ import { encodeEtcdRequest } from "@destiny/core/key-value/etcd/requests";
 import { GatewayBed } from "@destiny/testkit/gateway/gateway-bed";
 import { StoreInMemory } from "@destiny/testkit/state/store-in-memory";
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
-import { AddressShares } from "../../http/address-shares.ts";
+import { AddressQuotas } from "../../http/address-quotas.ts";
 import { etcdError } from "../errors.ts";
 import { EtcdStore } from "../etcd-store.ts";
 import { GRPC_LIMITS } from "../limits.ts";
@@ -43,7 +43,7 @@ beforeEach(async () => {
     store,
     feeds: new WatchFeeds(store),
     quorum: new QuorumProbe(store),
-    places: new AddressShares(GRPC_LIMITS.watchesMax),
+    places: new AddressQuotas(GRPC_LIMITS.watchesMax),
     memory: new WatchMemory(4_000_000),
     streams: new OpenStreams(store.timing, 5_000),
     unexpected: (error) => void bed.unexpected.push(error),

@@ -1,5 +1,5 @@
 import { compareBytes } from "@destiny/core/kernel/bytes";
-import type { AddressShares } from "../../http/address-shares.ts";
+import type { AddressQuotas } from "../../http/address-quotas.ts";
 import { etcdError, GrpcError, grpcErrorOf, Status } from "../errors.ts";
 import type { EtcdStore } from "../etcd-store.ts";
 import type { CallStream } from "../grpc/grpc-server.ts";
@@ -27,7 +27,7 @@ export interface WatchSettings {
   readonly store: EtcdStore;
   readonly feeds: WatchFeeds;
   readonly quorum: QuorumProbe;
-  readonly places: AddressShares;
+  readonly places: AddressQuotas;
   readonly memory: WatchMemory;
   readonly streams: OpenStreams;
   readonly unexpected: (error: unknown) => void;

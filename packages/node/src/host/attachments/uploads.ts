@@ -7,8 +7,8 @@ import {
   pieceOffset,
 } from "@destiny/client/attachments/object";
 import type { TransferRequest, TransferStatus } from "@destiny/client/attachments/transfer-messages";
-import { Shares } from "@destiny/core/kernel/fair-share";
 import type { Digest } from "@destiny/core/kernel/ids";
+import { Quotas } from "@destiny/core/kernel/quotas";
 import type { AttachmentFiles } from "../../store/attachments/attachment-files.ts";
 import type { Draft } from "../../store/attachments/draft.ts";
 
@@ -42,7 +42,7 @@ interface UploadParts {
 export class Uploads {
   readonly #parts: UploadParts;
   readonly #uploads = new Map<Digest, Upload>();
-  readonly #places = new Shares(UPLOAD_LIMITS.perOwner);
+  readonly #places = new Quotas(UPLOAD_LIMITS.perOwner);
 
   constructor(parts: UploadParts) {
     this.#parts = parts;

@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
-import type { BackgroundShare } from "@destiny/core/link/background-share";
+import type { BackgroundQuota } from "@destiny/core/link/background-quota";
 import { toDigest } from "@destiny/core/wire/reader";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { PUBLIC_KEY_BYTES } from "@destiny/crypto/signatures/ed25519";
@@ -34,8 +34,8 @@ export interface BackfillServerOptions {
   /** The newest epoch that the machine knows. Only its members are answered. */
   readonly epoch: () => Genesis;
   readonly log: () => Log | null | undefined;
-  /** The share of background traffic on the links of the running epoch. */
-  readonly share: () => BackgroundShare | undefined;
+  /** The quota of background traffic on the links of the running epoch. */
+  readonly quota: () => BackgroundQuota | undefined;
 }
 
 /** Sends the last slots of an ended epoch to a member of the next epoch that has not executed them. */
@@ -69,7 +69,7 @@ export class BackfillServer {
       await withSocketTimeout(
         ANSWER_TIMEOUT_MILLIS,
         socket,
-        send({ log, last, share: this.#options.share }, socket, signal),
+        send({ log, last, quota: this.#options.quota }, socket, signal),
       );
     } finally {
       this.#nextAnswerAt.set(key, runningMillis() + PAUSE_MILLIS);
@@ -114,15 +114,15 @@ async function listSlots(log: Log, last: number, signal: AbortSignal): Promise<(
 }
 
 async function send(
-  { log, last, share }: { log: Log; last: number } & Pick<BackfillServerOptions, "share">,
+  { log, last, quota }: { log: Log; last: number } & Pick<BackfillServerOptions, "quota">,
   socket: TLSSocket,
   signal: AbortSignal,
 ): Promise<void> {
   const listed = await listSlots(log, last, signal);
   socket.write(encodeSlotList(listed));
   for (const extent of listed) {
-    while (share()?.allows(socket) === false) await setTimeout(POLL_MILLIS, undefined, { signal });
-    share()?.onBackgroundSent(socket, extent.length);
+    while (quota()?.allows(socket) === false) await setTimeout(POLL_MILLIS, undefined, { signal });
+    quota()?.onBackgroundSent(socket, extent.length);
     if (!socket.write(recordsOf(log, extent))) await once(socket, "drain", { signal });
   }
   await once(socket.end(), "close", { signal });

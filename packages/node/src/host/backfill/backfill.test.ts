@@ -4,7 +4,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { createServer, type TLSSocket } from "node:tls";
 import { present } from "@destiny/core/kernel/invariant";
-import { BackgroundShare } from "@destiny/core/link/background-share";
+import { BackgroundQuota } from "@destiny/core/link/background-quota";
 import { fromHex, toHex } from "@destiny/core/wire/hex";
 import { digestOf } from "@destiny/crypto/hash/sha256";
 import { openEd25519 } from "@destiny/crypto/signatures/ed25519";
@@ -59,9 +59,9 @@ function logOf(
   return log;
 }
 
-function honest(slots = [1, 2, 3, 4, 5, 6, 7, 8, 9], share?: BackgroundShare): Serve {
+function honest(slots = [1, 2, 3, 4, 5, 6, 7, 8, 9], quota?: BackgroundQuota): Serve {
   const log = logOf(slots);
-  const server = new BackfillServer({ epoch: () => next, log: () => log, share: () => share });
+  const server = new BackfillServer({ epoch: () => next, log: () => log, quota: () => quota });
   return (socket) => server.accept(socket, () => undefined);
 }
 
@@ -153,12 +153,12 @@ test("no slot of the newest epoch is sent, so a member that has been removed sin
   expect(await fetchFrom(members)).toMatchObject({ first: 8 });
 });
 
-test("on saturated links a member sends records only as its background share allows, and counts them", async () => {
-  const share = new BackgroundShare({ areSaturated: true });
-  const allows = vi.spyOn(share, "allows").mockReturnValue(false);
-  const counted = vi.spyOn(share, "onBackgroundSent");
+test("on saturated links a member sends records only as its background quota allows, and counts them", async () => {
+  const quota = new BackgroundQuota({ areSaturated: true });
+  const allows = vi.spyOn(quota, "allows").mockReturnValue(false);
+  const counted = vi.spyOn(quota, "onBackgroundSent");
   const timeouts = { listMillis: 60_000, recordsMillis: 60_000 };
-  const fetching = fetchFrom([honest(undefined, share), honest(undefined, share), down], { timeouts });
+  const fetching = fetchFrom([honest(undefined, quota), honest(undefined, quota), down], { timeouts });
 
   await vi.waitUntil(() => allows.mock.calls.length > 4, 60_000);
   expect(counted).not.toHaveBeenCalled();

@@ -12,7 +12,7 @@ export const BACKFILL_BYTES_MAX = 16_777_216;
 /** The most slots in one answer. */
 export const BACKFILL_SLOTS_MAX = 8_192;
 /**
- * Records get the time that they need at this rate, besides the timeouts, because they have only a share of a
+ * Records get the time that they need at this rate, besides the timeouts, because they have only a part of a
  * busy link.
  */
 export const BACKFILL_BYTES_PER_MILLI = 32;

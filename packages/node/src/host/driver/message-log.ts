@@ -1,7 +1,7 @@
-import type { HistoryRequest, LogRecord, Watermark } from "@destiny/core/effects/effects";
+import type { LogRecord, LogRequest, Watermark } from "@destiny/core/effects/effects";
 import { decodeFrame, encodeFrame, SERVED_KINDS, SERVED_PROOF_KINDS } from "@destiny/core/frames";
 import type { InstanceId, SequenceNumber } from "@destiny/core/kernel/ids";
-import { type Traffic, trafficOfHistory } from "@destiny/core/link/traffic";
+import { type Traffic, trafficOfLog } from "@destiny/core/link/traffic";
 import { type Message, MessageKind, Proposal } from "@destiny/core/wire/peers/messages";
 import type { Hash } from "@destiny/core/wire/value";
 import type { Store } from "../../store/store.ts";
@@ -68,14 +68,14 @@ export class MessageLog {
     first,
     last,
     values = true,
-  }: HistoryRequest): Generator<{ frame: Uint8Array; traffic: Traffic }> {
+  }: LogRequest): Generator<{ frame: Uint8Array; traffic: Traffic }> {
     for (const kind of values ? SERVED_KINDS : SERVED_PROOF_KINDS) {
       const records = this.#store.range({ instance, kind }, first, last, HISTORY_BYTES_MAX);
       const certificates = this.#certificates(instance, first, kind === MessageKind.Prepare ? last : -1);
       for (const { seq, value } of records) {
         const certified = joined(value, certificates.get(seq), this.#hash);
         const frame = certified === null ? value : encodeFrame(instance, certified);
-        yield { frame, traffic: trafficOfHistory(instance, kind, seq) };
+        yield { frame, traffic: trafficOfLog(instance, kind, seq) };
       }
     }
   }

@@ -1,11 +1,4 @@
-import type {
-  Effect,
-  EpochNews,
-  HistoryRequest,
-  Job,
-  JobResult,
-  LogRecord,
-} from "@destiny/core/effects/effects";
+import type { Effect, EpochNews, Job, JobResult, LogRecord, LogRequest } from "@destiny/core/effects/effects";
 import type { Outbox } from "@destiny/core/effects/port";
 import type { InstanceId, ReplicaId } from "@destiny/core/kernel/ids";
 import type { Misbehaviour } from "@destiny/core/kernel/misbehaviour";
@@ -366,8 +359,8 @@ export class ReplicaDriver<R extends Driven> {
         return this.#options.notify?.(effect.notice);
       case "answer":
         return effect.deliver();
-      case "serve-history":
-        return this.#serveHistory(effect.request);
+      case "serve-log":
+        return this.#serveLog(effect.request);
       case "epoch":
         return this.#options.onEpoch?.(effect.news);
       default:
@@ -381,7 +374,7 @@ export class ReplicaDriver<R extends Driven> {
     if (message.value !== null) this.#options.recorder.batchProposed(message.value.bytes.length);
   }
 
-  #serveHistory(request: HistoryRequest): void {
+  #serveLog(request: LogRequest): void {
     for (const { frame, traffic } of this.#log.history(request))
       this.#options.links.send(request.to, frame, traffic);
   }

@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises";
 import { requestCheck } from "@destiny/core/wire/clients/client-checks";
 import type { Request } from "@destiny/core/wire/clients/request";
-import { approvalChecks, changeOf } from "@destiny/core/wire/members/change";
+import { approvalChecks, reconfigurationOf } from "@destiny/core/wire/members/reconfiguration";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { andThen, type MaybePromise } from "@destiny/system/time/maybe-promise";
 import { Phase, TurnTask } from "@destiny/system/time/turn";
@@ -32,7 +32,7 @@ export class RequestIntake {
     this.#lastVerdict = andThen(this.#verifier.verifyRequest(check), (isSigned) => {
       applyVerdicts([check], [isSigned]);
       // A coordinator does not verify its own batch again.
-      const change = isSigned && request.mayBeControl ? changeOf(request) : null;
+      const change = isSigned && request.mayBeControl ? reconfigurationOf(request) : null;
       if (change === null) return this.#enqueue(request);
       const approvals = approvalChecks(change);
       return andThen(this.#verifier.verifyClients(approvals), (approved) => {

@@ -1,11 +1,11 @@
 import { BoundedMap } from "@destiny/core/kernel/containers/bounded-map";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
 import type {
-  AdmissionCheck,
   CertificateCheck,
   Check,
   ClientCheck,
   IdentityCheck,
+  ReadmissionCheck,
   ShareCheck,
 } from "@destiny/core/wire/check";
 import { statementOf } from "@destiny/core/wire/claim";
@@ -61,7 +61,7 @@ const CLIENT_SIGNATURES_MAX = 256;
 export interface VerifierOptions extends EpochSchemes {
   readonly signatures: SignatureVerifier;
   /** Verifies a new trusted subsystem's attestation and keys; absent if the cluster has no readmission. */
-  readonly admission?: ((check: AdmissionCheck) => Promise<boolean>) | undefined;
+  readonly readmission?: ((check: ReadmissionCheck) => Promise<boolean>) | undefined;
 }
 
 /**
@@ -92,7 +92,7 @@ export class Verifier {
   }
 
   /**
-   * Like {@link verify}, but verifies only client signatures and admissions, and takes all other checks to
+   * Like {@link verify}, but verifies only client signatures and readmissions, and takes all other checks to
    * hold. This suffices for records from this replica's own log: their certificates are trusted, but
    * execution needs the verdicts on their requests.
    */
@@ -152,7 +152,7 @@ export class Verifier {
   }
 
   /**
-   * Like `#verifyRequests`, for admissions, reassignment requests and approvals. The verdicts on signatures
+   * Like `#verifyRequests`, for readmissions, reassignment requests and approvals. The verdicts on signatures
    * are cached, because every replica relays such a request and it appears again in the order. The cache key
    * includes the public key, which the statement does not name.
    */
@@ -164,7 +164,7 @@ export class Verifier {
     const signatures: number[] = [];
     for (const index of indexes) {
       const check = checks[index] as Check;
-      if (check.type === "admission") verdicts[index] = (await this.#options.admission?.(check)) === true;
+      if (check.type === "admission") verdicts[index] = (await this.#options.readmission?.(check)) === true;
       else signatures.push(index);
     }
     const pending = signatures.map(async (index) => {
@@ -175,7 +175,7 @@ export class Verifier {
     await Promise.all(pending);
   }
 
-  #runCheck(check: Exclude<Check, ClientCheck | AdmissionCheck>): MaybePromise<boolean> {
+  #runCheck(check: Exclude<Check, ClientCheck | ReadmissionCheck>): MaybePromise<boolean> {
     switch (check.type) {
       case "identity":
         return this.#verifyIdentity(check);
@@ -229,7 +229,7 @@ export class Verifier {
   }
 
   /** The verdict that the subject has already, or that is cached for a request. Null if there is none. */
-  #knownVerdict(check: ClientCheck | AdmissionCheck): boolean | null {
+  #knownVerdict(check: ClientCheck | ReadmissionCheck): boolean | null {
     if (check.subject.valid !== null) return check.subject.valid;
     if (check.type !== "client" || check.statement.type !== "request") return null;
     return this.#requestVerdicts.get(check.statement.digest, check.signature);

@@ -3,11 +3,11 @@ import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { clientStatementOf } from "@destiny/core/wire/clients/client-checks";
 import { toHex } from "@destiny/core/wire/hex";
 import {
-  type ApprovedChange,
+  type ApprovedReconfiguration,
   approvalChecks,
   isApproved,
-  readChange,
-} from "@destiny/core/wire/members/change";
+  readReconfiguration,
+} from "@destiny/core/wire/members/reconfiguration";
 import { fromDigest, Reader, unlessMalformed } from "@destiny/core/wire/reader";
 import { applyVerdicts } from "@destiny/core/wire/verdicts";
 import { digestOf } from "@destiny/crypto/hash/sha256";
@@ -19,13 +19,13 @@ import { type Genesis, preambleOf } from "../../genesis/genesis.ts";
 
 /** An approved change with its description. */
 export interface DescribedChange {
-  readonly approved: ApprovedChange;
+  readonly approved: ApprovedReconfiguration;
   /** The description of the next epoch, or the reason why this version cannot read it. */
   readonly next: Genesis | ConfigurationError;
 }
 
 /** Reads the description of a change. */
-export function describeChange(approved: ApprovedChange): DescribedChange {
+export function describeChange(approved: ApprovedReconfiguration): DescribedChange {
   try {
     return { approved, next: decodeDescription(approved.change.description) };
   } catch (error) {
@@ -94,14 +94,14 @@ export class ChangeFinder {
     const reporters = [...this.#reportedDigests.values()].filter((digest) => digest === pending.digest);
     if (reporters.length < faultsOfGenesis(this.epoch).oneCorrect) return;
     const approved = unlessMalformed(() =>
-      readChange(new Reader(Uint8Array.from(Buffer.from(pending.change, "base64").subarray(1)))),
+      readReconfiguration(new Reader(Uint8Array.from(Buffer.from(pending.change, "base64").subarray(1)))),
     );
     if (approved === null || toHex(approved.digest) !== pending.digest) return;
     if (approved.change.serial > known && this.#hasValidApprovals(approved))
       this.#newestChange = describeChange(approved);
   }
 
-  #hasValidApprovals(approved: ApprovedChange): boolean {
+  #hasValidApprovals(approved: ApprovedReconfiguration): boolean {
     const { number, administrators } = epochOf(this.epoch);
     const preamble = preambleOf(this.epoch);
     const checks = approvalChecks(approved);

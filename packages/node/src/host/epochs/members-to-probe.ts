@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import type { ReplicaId } from "@destiny/core/kernel/ids";
-import { isClientChange } from "../../genesis/admission.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { isClientChange } from "../../genesis/client-policy.ts";
 import type { Genesis, GenesisReplica } from "../../genesis/genesis.ts";
 
 /**

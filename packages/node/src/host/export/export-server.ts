@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { setImmediate, setTimeout } from "node:timers/promises";
 import type { TLSSocket } from "node:tls";
-import type { BackgroundShare } from "@destiny/core/link/background-share";
+import type { BackgroundQuota } from "@destiny/core/link/background-quota";
 import { toHex } from "@destiny/core/wire/hex";
 import type { Anchor } from "@destiny/core/wire/peers/anchor";
 import type { HostLog } from "@destiny/system/host-log";
@@ -27,7 +27,7 @@ export interface ExportServerOptions {
   readonly configuration: Pick<ReplicaConfiguration, "directory" | "genesis" | "epochs">;
   readonly store: Pick<Store, "range" | "page" | "nodes" | "loadCheckpoint" | "pin">;
   readonly log: HostLog;
-  readonly share: BackgroundShare;
+  readonly quota: BackgroundQuota;
 }
 
 /** A stable checkpoint that stays on the disk until it is released. */
@@ -39,7 +39,7 @@ interface PinnedCheckpoint {
 
 /**
  * Sends the state of a stable checkpoint to administrators and auditors, one chunk in each turn of the event
- * loop and as fast as they read, within the share of background traffic.
+ * loop and as fast as they read, within the quota of background traffic.
  */
 export class ExportServer {
   readonly #options: ExportServerOptions;
@@ -134,16 +134,16 @@ export class ExportServer {
   }
 
   async #send({ anchor, tree }: PinnedCheckpoint, socket: TLSSocket, signal: AbortSignal): Promise<void> {
-    const { configuration, share } = this.#options;
+    const { configuration, quota } = this.#options;
     const { slotsBefore } = epochOf(configuration.genesis);
     const state = { slot: slotsBefore + anchor.seq, state: digestOfTree(tree), anchor, word: null };
     socket.write(Uint8Array.of(Answer.Granted));
     for (const chunk of exportChunks({ ...chainOf(configuration), ...state }, tree)) {
       if (!socket.write(chunk))
         await withSocketTimeout(TIMEOUT_MILLIS, socket, once(socket, "drain", { signal }));
-      share.onBackgroundSent(socket, chunk.length);
+      quota.onBackgroundSent(socket, chunk.length);
       await setImmediate();
-      while (!socket.destroyed && !share.allows(socket)) await setTimeout(POLL_MILLIS);
+      while (!socket.destroyed && !quota.allows(socket)) await setTimeout(POLL_MILLIS);
       if (socket.destroyed) return;
     }
     await withSocketTimeout(TIMEOUT_MILLIS, socket, once(socket.end(), "close", { signal }));

@@ -30,7 +30,7 @@ export interface Span {
  * What a follower asks: the next page from a position, or an empty page at the end of what the replica has
  * executed.
  */
-export type HistoryRequest = Position | "end";
+export type LogRequest = Position | "end";
 
 /** Below 0 if `a` comes before `b`, above 0 if after. */
 export function comparePositions(a: Position, b: Position): number {
@@ -68,12 +68,12 @@ export function decodeSpan(question: Uint8Array): Span {
 }
 
 /** Encodes a follower's request: a position, or no bytes for "end". */
-export function encodeRequest(request: HistoryRequest): Uint8Array {
+export function encodeRequest(request: LogRequest): Uint8Array {
   return request === "end" ? new Uint8Array(0) : writePosition(request, new Writer(10)).finish();
 }
 
 /** The inverse of {@link encodeRequest}. Throws `DecodeError`. */
-export function decodeRequest(request: Uint8Array): HistoryRequest {
+export function decodeRequest(request: Uint8Array): LogRequest {
   if (request.length === 0) return "end";
   const input = new Reader(request);
   const position = readPosition(input);

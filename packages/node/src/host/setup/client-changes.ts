@@ -3,10 +3,10 @@ import type { Digest } from "@destiny/core/kernel/ids";
 import type { ClientChange, ClientLoss } from "@destiny/core/replica/state/members/client-change";
 import { accountOf, isUserOrOrganisation } from "@destiny/core/wire/clients/user-id";
 import { toHex } from "@destiny/core/wire/hex";
-import type { Change } from "@destiny/core/wire/members/change";
+import type { Reconfiguration } from "@destiny/core/wire/members/reconfiguration";
 import { writablePrefixesOf } from "../../genesis/access-rules.ts";
-import { admissionTestOf, isClientChange } from "../../genesis/admission.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";
+import { isClientChange, policyTestOf } from "../../genesis/client-policy.ts";
 import { type DescriptionReader, decodeDescription } from "../../genesis/description.ts";
 import { digestOfHex, memberOf } from "../../genesis/epoch.ts";
 import type { Genesis } from "../../genesis/genesis.ts";
@@ -17,8 +17,8 @@ import { recordOf } from "../../genesis/owners.ts";
 export function clientChangesAfter(
   current: Genesis,
   decode: DescriptionReader = decodeDescription,
-): (change: Change) => ClientChange | null {
-  let last: { readonly change: Change; readonly facts: ClientChange | null } | undefined;
+): (change: Reconfiguration) => ClientChange | null {
+  let last: { readonly change: Reconfiguration; readonly facts: ClientChange | null } | undefined;
   return (change) => {
     if (last?.change !== change) {
       const next = readDescription(change, current, decode);
@@ -33,7 +33,7 @@ export function clientChangesAfter(
 
 /** Null for a description that this version cannot read. A faulty member can be ready for such a change. */
 function readDescription(
-  { description }: Change,
+  { description }: Reconfiguration,
   current: Genesis,
   decode: DescriptionReader,
 ): Genesis | null {
@@ -47,7 +47,7 @@ function readDescription(
 
 /** Returns a function that says whether a caller is admitted. A user is while its organisation has an issuer. */
 function callerTestOf({ admission }: Genesis): (caller: string) => boolean {
-  const admits = admissionTestOf(admission);
+  const admits = policyTestOf(admission);
   const organisations = organisationsById(admission);
   return (caller) => {
     const id = digestOfHex(caller);

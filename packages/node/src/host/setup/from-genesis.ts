@@ -25,7 +25,7 @@ import { KeyTables } from "../driver/key-tables.ts";
 import { ShareCertificates } from "../driver/share-certificates.ts";
 import { Verifier } from "../driver/verifier.ts";
 import { clientChangesAfter } from "./client-changes.ts";
-import { admissionVerifier } from "./subsystems.ts";
+import { readmissionVerifier } from "./subsystems.ts";
 
 type OptionsFromGenesis =
   | "epoch"
@@ -132,8 +132,8 @@ export async function openVerifier(
     shareCertificates: tau.kind === "list" ? new ShareCertificates(preambleOf(genesis)) : undefined,
     replaced: (replaced) => replaceKeys({ backend, queue }, genesis.schemes.commits, replaced),
   });
-  const admission = canReadmit(genesis) ? admissionVerifier(genesis, { backend, queue }) : undefined;
-  const verifier = new Verifier({ preamble: preambleOf(genesis), keys, pi, sigma, signatures, admission });
+  const readmission = canReadmit(genesis) ? readmissionVerifier(genesis, { backend, queue }) : undefined;
+  const verifier = new Verifier({ preamble: preambleOf(genesis), keys, pi, sigma, signatures, readmission });
   return { keys, pi, sigma, verifier };
 }
 

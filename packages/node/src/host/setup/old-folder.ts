@@ -1,5 +1,5 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import type { MemoryOrigin } from "@destiny/core/replica/base/memory-check";
+import type { MemoryOrigin } from "@destiny/core/replica/base/rollback-detection";
 import { memoryOriginOf, type SignerPast } from "@destiny/core/replica/machine/memory-origin";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { faultsOfGenesis } from "../../genesis/check-genesis.ts";

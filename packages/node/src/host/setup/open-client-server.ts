@@ -56,7 +56,7 @@ export function openClientServer(
       coordinatorOf: (client) => replica.coordinatorOf(client),
       noticeFor: (client) => replica.notices.of(client),
       latestOf: (client) => replica.notices.latestOf(client),
-      onLeft: (client) => replica.gate.forget(client),
+      onLeft: (client) => replica.admissionControl.forget(client),
       callerOf: (key) => replica.userState.users.callerOf(key),
       onInquire: (inquiry) => driver.inquire(inquiry),
       admits: (client) => isAdmitted(clientPolicy, client) || trustedKeys.has(identityOf(client)),

@@ -1,7 +1,7 @@
 import type { Identities } from "@destiny/core/replica/state/members/membership";
-import type { AdmissionCheck } from "@destiny/core/wire/check";
+import type { ReadmissionCheck } from "@destiny/core/wire/check";
 import { fromHex } from "@destiny/core/wire/hex";
-import type { GenesisMember } from "@destiny/core/wire/members/admission";
+import type { GenesisMember } from "@destiny/core/wire/members/readmission";
 import type { SubsystemIdentity } from "@destiny/core/wire/members/subsystem-identity";
 import { toDigest } from "@destiny/core/wire/reader";
 import type { Preamble } from "@destiny/core/wire/statement";
@@ -16,7 +16,7 @@ import { type Genesis, instanceCountOf, preambleOf } from "../../genesis/genesis
 import { canReadmit } from "../../genesis/open-schemes.ts";
 
 /**
- * The empty nonce of attestations. They need none against replay, because an admission names the identity
+ * The empty nonce of attestations. They need none against replay, because a readmission names the identity
  * that it replaces and is signed by the host.
  */
 const NO_NONCE: Uint8Array = new Uint8Array(0);
@@ -45,7 +45,7 @@ export function identitiesWithoutSigner(genesis: Genesis): Identities | undefine
     : undefined;
 }
 
-/** The attested identity of our own trusted subsystem, in the form needed for an admission. */
+/** The attested identity of our own trusted subsystem, in the form needed for a readmission. */
 export async function introduce(subsystem: TrustedSubsystem): Promise<SubsystemIdentity> {
   const { description, signature: attestation } = await subsystem.attest(NO_NONCE);
   const { bootEpoch, identityKey, shareKey, shareProof } = description;
@@ -53,10 +53,10 @@ export async function introduce(subsystem: TrustedSubsystem): Promise<SubsystemI
 }
 
 /** Builds the check of a new subsystem's attestation and keys. For malformed input it resolves to false. */
-export function admissionVerifier(
+export function readmissionVerifier(
   genesis: Genesis,
   cryptography: { readonly backend: BlsBackend; readonly queue: CheckQueue },
-): (check: AdmissionCheck) => Promise<boolean> {
+): (check: ReadmissionCheck) => Promise<boolean> {
   const preamble: Preamble = preambleOf(genesis);
   const ed25519 = openEd25519();
   const { kind } = genesis.schemes.commits;

@@ -2,15 +2,15 @@ import { existsSync } from "node:fs";
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
 import { present } from "@destiny/core/kernel/invariant";
 import { toHex } from "@destiny/core/wire/hex";
-import type { AdmissionApprovals } from "@destiny/core/wire/members/admission";
+import type { ReadmissionApprovals } from "@destiny/core/wire/members/readmission";
 import { isValidHexSignature } from "@destiny/crypto/signatures/hex-keys";
 import type { SubsystemDescription } from "@destiny/signer/connection/subsystem";
 import {
   type ApprovalFile,
   type ApprovedSigner,
-  admissionApprovalsOf,
   approvedStatementOf,
   readApprovalFile,
+  readmissionApprovalsOf,
 } from "../../configuration/approval-file.ts";
 import type { ReplicaConfiguration } from "../../configuration/replica-configuration.ts";
 import { administratorsOf, digestOfHex } from "../../genesis/epoch.ts";
@@ -21,10 +21,10 @@ const REMEDY =
 /** The approvals of a replica's external signer, as its folder had them when the epoch's run began. */
 export class OwnApprovals {
   /**
-   * The approvals in the form that an admission command carries; undefined unless enough administrators of
+   * The approvals in the form that a readmission command carries; undefined unless enough administrators of
    * the epoch have approved.
    */
-  readonly approved: AdmissionApprovals | undefined;
+  readonly approved: ReadmissionApprovals | undefined;
   /** The file with its valid approvals only, or the reason why it is of no use. */
   readonly #approvalsOrReason: ApprovalFile | string;
   readonly #bootEpoch: number;
@@ -39,7 +39,7 @@ export class OwnApprovals {
     const found = readValidApprovals(configuration, card);
     this.#approvalsOrReason = found;
     this.#bootEpoch = card.bootEpoch;
-    this.approved = typeof found === "string" ? undefined : admissionApprovalsOf(found, card);
+    this.approved = typeof found === "string" ? undefined : readmissionApprovalsOf(found, card);
   }
 
   /**

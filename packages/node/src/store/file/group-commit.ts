@@ -1,14 +1,14 @@
+import type { ChecksummedDatabase, Operation } from "./checksummed-database.ts";
 import type { DataFile } from "./data-file.ts";
 import type { DiskHealth } from "./disk-health.ts";
 import { METADATA_KEYS } from "./layout.ts";
-import type { Operation, SealedDatabase } from "./sealed-database.ts";
 import { accountAfter, type StoredAccount, type Unit } from "./unit.ts";
 
 /** Maximum size of a transaction, unless a single unit is larger. */
 const GROUP_BYTES_MAX: number = 16 * 1024 * 1024;
 
 export interface GroupCommitOptions {
-  readonly database: SealedDatabase;
+  readonly database: ChecksummedDatabase;
   readonly file: DataFile;
   readonly account: StoredAccount;
   readonly health: DiskHealth;

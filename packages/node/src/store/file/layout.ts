@@ -161,7 +161,7 @@ export function keyChecksum(key: Uint8Array): number {
 /**
  * CRC-32 over key and value, stored with the value. It detects flipped bits and values under the wrong key.
  */
-export function seal(key: Uint8Array, value: Uint8Array): number {
+export function checksumOf(key: Uint8Array, value: Uint8Array): number {
   const start = crc32(key);
   // An empty value is skipped, because zlib would reset the checksum.
   return value.length === 0 ? start : crc32(value, start);

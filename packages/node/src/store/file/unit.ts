@@ -1,5 +1,5 @@
+import type { Operation } from "./checksummed-database.ts";
 import { keyChecksum } from "./layout.ts";
-import type { Operation } from "./sealed-database.ts";
 
 /** An operation, with the flags that determine its effect on the {@link Account}. */
 export interface Change extends Operation {

@@ -3,8 +3,8 @@ import { invariant } from "@destiny/core/kernel/invariant";
 import { NodeGarbage, type NodeRange } from "@destiny/core/state-tree/garbage";
 import type { SavedNodes } from "@destiny/core/state-tree/node-store";
 import { toHex } from "@destiny/core/wire/hex";
+import type { ChecksummedDatabase } from "../file/checksummed-database.ts";
 import { METADATA_KEYS, nodeKey, pageKey, parsePageKey, RANGES } from "../file/layout.ts";
-import type { SealedDatabase } from "../file/sealed-database.ts";
 import { type Change, type Unit, unitOf } from "../file/unit.ts";
 import type { NodeTable } from "./node-table.ts";
 import { PageVersions } from "./page-versions.ts";
@@ -79,7 +79,7 @@ export interface NeededCheckpoints {
 
 /** The checkpoints of a store: the newest one, and earlier ones that are kept while peers fetch them. */
 export class Checkpoints {
-  readonly #database: SealedDatabase;
+  readonly #database: ChecksummedDatabase;
   readonly #versions: PageVersions = new PageVersions();
   /** Keys of the pages of checkpoints that a roll-back has discarded. */
   readonly #leftovers: Buffer[] = [];
@@ -90,7 +90,7 @@ export class Checkpoints {
   readonly #pins = new Set<{ readonly slot: SequenceNumber }>();
 
   /** @throws DamagedRecordError when the checkpoint records cannot be read */
-  constructor(database: SealedDatabase, nodes: NodeTable) {
+  constructor(database: ChecksummedDatabase, nodes: NodeTable) {
     this.#database = database;
     this.#nodes = nodes;
     this.#garbage = NodeGarbage.decode(database.read(GARBAGE_KEY) ?? new Uint8Array(0));

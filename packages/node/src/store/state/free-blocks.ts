@@ -1,5 +1,5 @@
 /** Free blocks are reused only while they make up more than 1/32 of the file; otherwise the file grows. */
-const FREE_SHARE = 32;
+const FREE_FRACTION = 32;
 const BLOCKS_MIN = 1_024;
 /** The most runs of free blocks that a search examines before the file grows. */
 const TRIES_MAX = 64;
@@ -26,12 +26,12 @@ export class FreeBlocks {
 
   /** Number of free blocks that are used again before the file grows. */
   get reusable(): number {
-    return Math.max(0, this.#freeCount - Math.ceil(this.#blockCount / FREE_SHARE));
+    return Math.max(0, this.#freeCount - Math.ceil(this.#blockCount / FREE_FRACTION));
   }
 
   /** Returns the first of `blocks` consecutive free blocks. They remain free until {@link use} is called. */
   find(blocks: number): number {
-    const found = this.#freeCount * FREE_SHARE > this.#blockCount ? this.#search(blocks) : -1;
+    const found = this.#freeCount * FREE_FRACTION > this.#blockCount ? this.#search(blocks) : -1;
     if (found >= 0) return found;
     const end = this.#blockCount;
     this.#extend(end + blocks);

@@ -1,8 +1,8 @@
 import { present } from "@destiny/core/kernel/invariant";
 import { Reader } from "@destiny/core/wire/reader";
 import { Writer } from "@destiny/core/wire/writer";
+import type { ChecksummedDatabase, Operation } from "../file/checksummed-database.ts";
 import { numberInPlacesKey, placesKey, RANGES } from "../file/layout.ts";
-import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import { GROUP_SIZE, PlaceGroup } from "./place-group.ts";
 import type { PlacedNode } from "./stored-nodes.ts";
 
@@ -43,7 +43,7 @@ export class NodePlaces {
   #snapshotBudgetBytes = 0;
 
   /** @throws DamagedRecordError when a snapshot or a change record cannot be read */
-  constructor(database: SealedDatabase) {
+  constructor(database: ChecksummedDatabase) {
     for (const key of database.keys(RANGES.placeGroups.start, RANGES.placeGroups.end)) {
       const group = numberInPlacesKey(key);
       this.#groupsWithSnapshot.add(group);

@@ -3,10 +3,10 @@ import { present } from "@destiny/core/kernel/invariant";
 import type { NodeStore } from "@destiny/core/state-tree/node-store";
 import { hashParts } from "@destiny/crypto/hash/hash-parts";
 import { IN_PLACE, type JobThreads } from "@destiny/system/threads/job-threads";
+import type { ChecksummedDatabase, Operation } from "../file/checksummed-database.ts";
 import type { DiskWatch } from "../file/disk-health.ts";
 import { discardMemory } from "../file/file-pages.ts";
 import { nodeKey, nodeNumber, RANGES } from "../file/layout.ts";
-import type { Operation, SealedDatabase } from "../file/sealed-database.ts";
 import { appendNode, type NodeBuffer } from "./node-buffer.ts";
 import type { NodeFile } from "./node-file.ts";
 import { NodePlaces } from "./node-places.ts";
@@ -14,9 +14,9 @@ import { type PlacedNode, readNode } from "./stored-nodes.ts";
 import { PIECE_BYTES, WritePace } from "./write-pace.ts";
 
 /** Large pieces are used above this part of `waitingBytesMax`. */
-const LARGE_BACKLOG_SHARE = 0.75;
+const LARGE_BACKLOG_FRACTION = 0.75;
 /** The store counts as busy above this part. */
-const BUSY_SHARE = 0.25;
+const BUSY_FRACTION = 0.25;
 const PAUSE_MILLIS_MAX = 100;
 /** Backlog above which `isBehind` tells callers to defer work that is not urgent: 64 MiB. */
 export const WAITING_BYTES_MAX = 67_108_864;
@@ -24,7 +24,7 @@ export const WAITING_BYTES_MAX = 67_108_864;
 const HELD_BYTES_MAX = 134_217_728;
 
 export interface NodeTableOptions {
-  readonly database: SealedDatabase;
+  readonly database: ChecksummedDatabase;
   /** Holds the nodes' bytes; the database holds their places. */
   readonly file: NodeFile;
   /** One transaction. Rejects if the disk fails. */
@@ -105,9 +105,9 @@ export class NodeTable implements NodeStore {
     return this.waitingBytes > this.waitingBytesMax;
   }
 
-  /** Less than a piece waits for further nodes, so a sealing that yields to it would never end. */
+  /** Less than a piece waits for further nodes, so hashing that yields to it would never end. */
   get isBusy(): boolean {
-    return this.waitingBytes > Math.max(PIECE_BYTES, BUSY_SHARE * this.waitingBytesMax);
+    return this.waitingBytes > Math.max(PIECE_BYTES, BUSY_FRACTION * this.waitingBytesMax);
   }
 
   /** Bytes that the nodes' file takes up. */
@@ -268,7 +268,7 @@ export class NodeTable implements NodeStore {
   /** Whether nodes have priority over the log, and are written in large pieces without pauses. */
   get #hasPriority(): boolean {
     return (
-      this.waitingBytes > LARGE_BACKLOG_SHARE * this.waitingBytesMax ||
+      this.waitingBytes > LARGE_BACKLOG_FRACTION * this.waitingBytesMax ||
       this.#firstUndurableId < this.#hurryBelow
     );
   }
@@ -374,7 +374,7 @@ export class NodeTable implements NodeStore {
 }
 
 /** The nodes of a store that no replica has open, to be read only. */
-export function readOnlyNodes(database: SealedDatabase, file: NodeFile): NodeTable {
+export function readOnlyNodes(database: ChecksummedDatabase, file: NodeFile): NodeTable {
   const nothing = (): void => undefined;
   return new NodeTable({ database, file, commit: async () => undefined, stored: nothing, failed: nothing });
 }

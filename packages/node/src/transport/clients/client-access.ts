@@ -18,7 +18,7 @@ export class ClientAccess {
     this.client = client;
   }
 
-  /** Whose budget the connection uses. Where anybody can draw a key, only a certificate tells more than the address. */
+  /** Whose budget the connection uses. Where anybody can generate a key, only a certificate tells more than the address. */
   accountIn({ admitsAnyone = false }: { readonly admitsAnyone?: boolean }): string {
     return admitsAnyone && !isUserOrOrganisation(this.caller)
       ? this.connection.source

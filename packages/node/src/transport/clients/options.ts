@@ -135,7 +135,7 @@ export interface ReadHandler {
 }
 
 /** What the client server asks about certified keys and issuing keys. */
-export interface UserGate {
+export interface UserRegistrar {
   /** As `UserTable.refusalOf`. */
   refusalOf(client: Digest): UserRefusal | null | undefined;
   /** As `Organisations.refusalOfIssuer`, for the client's key. */
@@ -171,14 +171,14 @@ export interface ClientServerOptions extends Pick<ClientPortOptions, "certPem" |
   readonly coordinatorOf: (client: Digest) => ReplicaId;
   /** Returns the notice for a client. Notices are sent before the welcome, and after a stale timestamp or nonce. */
   readonly noticeFor: (client: Digest) => Notice;
-  /** Returns a notice's `latest` alone, which grants no permit. */
+  /** Returns a notice's `latest` alone, which grants no credit. */
   readonly latestOf?: (client: Digest) => number;
   /** Called when a connection has closed, for each of its clients that has no other. */
   readonly onLeft?: (client: Digest) => void;
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
-  readonly users?: UserGate | undefined;
-  /** Whether anybody can draw a key that is admitted. Shares then belong to addresses instead of keys. */
+  readonly users?: UserRegistrar | undefined;
+  /** Whether anybody can generate a key that is admitted. Shares then belong to addresses instead of keys. */
   readonly admitsAnyone?: boolean;
   /** The user of a certified key, or else the key. An organisation's users have one share together. */
   readonly callerOf?: (key: Digest) => Digest;

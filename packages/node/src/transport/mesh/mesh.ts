@@ -19,7 +19,7 @@ import { clientOptions, serverOptions } from "./tls.ts";
 /** The most bytes of frames that are kept for one peer whose first link is not up yet. */
 const EARLY_BYTES_MAX = 4 * 1_048_576;
 /** The part of a peer's backlog that bulk may take, so that urgent frames always have room. */
-const BULK_SHARE = 0.75;
+const BULK_FRACTION = 0.75;
 const DRAIN_POLL_MILLIS = 2;
 
 /**
@@ -272,7 +272,7 @@ export class Mesh {
     if (fault !== undefined) return link.close(fault);
     // The new link replaces the old: a restarted peer reconnects before its old connection times out.
     peer.link?.close();
-    link.open(this.#schedulers.open(peer.id, BULK_SHARE * this.#limits.backlogBytesMax));
+    link.open(this.#schedulers.open(peer.id, BULK_FRACTION * this.#limits.backlogBytesMax));
     peer.link = link;
     peer.statistics.links += 1;
     this.#onAuthenticated.get(link)?.();

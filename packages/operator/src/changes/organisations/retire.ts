@@ -1,6 +1,6 @@
 import { ConfigurationError } from "@destiny/core/kernel/configuration-error";
-import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { quoteName, withNames } from "@destiny/node/genesis/client-names";
+import { policyTestOf } from "@destiny/node/genesis/client-policy";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { keysIn, keysOfKind } from "@destiny/node/genesis/key-list";
 import { nameParts, partsIn, partsOf, recordOf } from "@destiny/node/genesis/owners";
@@ -55,7 +55,7 @@ export function withoutRetired(
   const clients = callers.filter((key) => !gateways.has(key));
   const removal = {
     type: "remove-clients",
-    clients: clients.filter(admissionTestOf(next.admission)),
+    clients: clients.filter(policyTestOf(next.admission)),
   } as const;
   const rest = withoutKeys({ ...next, ...nextClients(epochs, next, removal) }, leaving);
   // Another owner's key must not go on acting under the name. Removed keys keep it for their scheduled commands.

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { ANYONE } from "@destiny/node/genesis/access-rules";
-import { admissionTestOf, namedKeysOf } from "@destiny/node/genesis/admission";
 import { keyWithName, mistakeInNames, namesIn, quoteName } from "@destiny/node/genesis/client-names";
+import { namedKeysOf, policyTestOf } from "@destiny/node/genesis/client-policy";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis, GenesisClientPolicy } from "@destiny/node/genesis/genesis";
 import { issuersOf, organisationsById } from "@destiny/node/genesis/issuers";
@@ -26,8 +26,8 @@ export function describeClientChanges(current: Genesis, next: Genesis): string[]
 
 function describeAdmission({ admission: before }: Genesis, next: Genesis): string[] {
   const after = next.admission;
-  const wasAdmitted = admissionTestOf(before);
-  const isAdmitted = admissionTestOf(after);
+  const wasAdmitted = policyTestOf(before);
+  const isAdmitted = policyTestOf(after);
   const named = [...new Set([...namedKeysOf(after), ...namedKeysOf(before)])];
   const lines = (was: boolean, is: boolean, words: string): string[] =>
     named

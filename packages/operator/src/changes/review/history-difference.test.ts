@@ -1,5 +1,5 @@
-import { isClientChange } from "@destiny/node/genesis/admission";
 import { checkGenesis } from "@destiny/node/genesis/check-genesis";
+import { isClientChange } from "@destiny/node/genesis/client-policy";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { chooseHistory } from "@destiny/node/genesis/history-readers";
 import { makeSurvey } from "@destiny/testkit/node/drafts";

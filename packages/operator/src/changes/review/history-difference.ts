@@ -1,5 +1,5 @@
-import { admissionTestOf } from "@destiny/node/genesis/admission";
 import { keyWithName } from "@destiny/node/genesis/client-names";
+import { policyTestOf } from "@destiny/node/genesis/client-policy";
 import { memberOf } from "@destiny/node/genesis/epoch";
 import type { Genesis } from "@destiny/node/genesis/genesis";
 import { historyOf, trustedReadersOf } from "@destiny/node/genesis/history-readers";
@@ -8,8 +8,8 @@ import { historyOf, trustedReadersOf } from "@destiny/node/genesis/history-reade
 export function describeHistoryChanges(current: Genesis, next: Genesis): string[] {
   const before = historyOf(current);
   const after = historyOf(next);
-  const wasClient = admissionTestOf(current.admission);
-  const isClient = admissionTestOf(next.admission);
+  const wasClient = policyTestOf(current.admission);
+  const isClient = policyTestOf(next.admission);
   const wereTrusted = trustedReadersOf(current);
   const areTrusted = trustedReadersOf(next);
   const nameOf = (key: string): string => keyWithName(key, next.admission);

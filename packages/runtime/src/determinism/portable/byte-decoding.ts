@@ -8,7 +8,7 @@ interface Progress {
   written: number;
 }
 
-/** Up to four digits of base64, and the position behind them. */
+/** Up to four digits of base64, and the position after them. */
 interface Chunk {
   digits: number;
   bits: number;

@@ -142,7 +142,7 @@ export function shareOfLimit(limits: CallLimits, units: number, withSizes: numbe
   return Math.max(units / limits.workMax, withSizes / (limits.workMax + sizeRoomOf(limits)));
 }
 
-/** Rounds down to a power of two, so that a small correction of a program keeps the replicated debts. */
+/** Rounds down to a power of two, so that a small correction of a program keeps the replicated deficits. */
 function roundedCharge(units: number): number {
   return units < CHARGED_UNITS_MIN ? 0 : 1 << (31 - Math.clz32(units));
 }

@@ -13,7 +13,7 @@ import { FIRST_VIEW_DIGEST, NewView, NewViewAck, ViewChange } from "./messages.t
 import { baseOf, FIRST_BASE, isValidViewChange, type ValidityRules } from "./validity.ts";
 import { ViewPosition } from "./view-position.ts";
 
-// The broken variants of hybster.md 14 on re-admission, rule by rule. Replica 2 of three was admitted with configuration 1.
+// The broken variants of hybster.md 14 on readmission, rule by rule. Replica 2 of three was admitted with configuration 1.
 
 const N = 3;
 const ADMITTED = 2;
@@ -60,7 +60,7 @@ test("a subsystem may not vote before it is admitted, nor then in what was befor
   expect([position.counts, position.cannotSign]).toEqual([true, false]);
 });
 
-test("an identity departs on no base that is older than its admission", () => {
+test("an identity departs on no base that is older than its readmission", () => {
   expect(isValidViewChange(validityRules, leaving(1, first), FIRST_BASE)).toBe(true);
   expect(isValidViewChange(validityRules, leaving(ADMITTED, first), FIRST_BASE)).toBe(false);
   expect(isValidViewChange(validityRules, leaving(ADMITTED, 1), FIRST_BASE)).toBe(true);
@@ -72,9 +72,9 @@ test("an identity departs on no base that is older than its admission", () => {
 test("a configuration is opened by f + 1 that have left the one before, no fewer", () => {
   const address = addressOf();
   const prepareCheck = () => ({ type: "later" }) as const;
-  const seals = [leaving(0, first), leaving(1, first)];
-  expect(viewChecks(address, opening(first, ...seals), prepareCheck)).toHaveLength(3);
-  expect(viewChecks(address, opening(first, ...seals.slice(0, 1)), prepareCheck)).toBeNull();
+  const fences = [leaving(0, first), leaving(1, first)];
+  expect(viewChecks(address, opening(first, ...fences), prepareCheck)).toHaveLength(3);
+  expect(viewChecks(address, opening(first, ...fences.slice(0, 1)), prepareCheck)).toBeNull();
   const ofBefore = [leaving(0, first), leaving(1, sameViewIn(first, 0, N) + 1)];
   expect(viewChecks(address, opening(first, ...ofBefore), prepareCheck)).toBeNull();
 });
@@ -123,7 +123,7 @@ test("a ViewChange's steps lead up to its view: none is of a configuration that 
   expect(asked).not.toContain(1);
 });
 
-test("an admission that is executed seals the configuration before: same view, another primary only if it is new", () => {
+test("a readmission that is executed fences the configuration before: same view, another primary only if it is new", () => {
   const address = addressOf();
   expect(successorOf(address, 0)).toBe(first);
   expect(successorOf(address, 4)).toBe(first + 4);

@@ -193,8 +193,8 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     this.#views.leave(view);
   }
 
-  reconfigure(): void {
-    if (successorOf(this.#context, this.view) !== null) this.#views.reconfigure();
+  onReadmission(): void {
+    if (successorOf(this.#context, this.view) !== null) this.#views.onReadmission();
   }
 
   advance(low: SequenceNumber, anchor: Anchor): void {
@@ -226,6 +226,6 @@ export class TrustedInstance<Slot extends TrustedSlot> implements Agreement, Ord
     if (this.#changer !== null) return this.#changer.resume();
     this.#ordering.announce();
     this.#ordering.resume();
-    this.reconfigure();
+    this.onReadmission();
   }
 }

@@ -67,7 +67,7 @@ export function baseOf(validityRules: ValidityRules, newView: NewView): Base {
 export function isValidViewChange(validityRules: ValidityRules, viewChange: ViewChange, base: Base): boolean {
   const { oLast, prepares } = viewChange;
   if (viewChange.base !== base.standing.view) return false;
-  // The sender cannot show what its former identity signed before the admission (hybster.md 10.1).
+  // The sender cannot show what its former identity signed before the readmission (hybster.md 10.1).
   if (viewChange.base < validityRules.oldestBase(viewChange.sender, viewChange.to)) return false;
   if (viewChange.baseDigest !== (base.newView?.digest ?? FIRST_VIEW_DIGEST)) return false;
   if (!isContiguous([...viewChange.chain, viewChange.link], viewChange)) return false;

@@ -72,7 +72,7 @@ export class ViewChanger {
    * NewView first (hybster.md 6.4).
    */
   leave(to: View): void {
-    if (isOfLaterConfiguration(this.#context, to)) return; // Wait until the admission is executed here.
+    if (isOfLaterConfiguration(this.#context, to)) return; // Wait until the readmission is executed here.
     if (this.#newViewBuilder.opening !== null) this.#postponedView = Math.max(this.#postponedView, to);
     else if (to > this.#position.view) {
       this.#beginViewChange(to);
@@ -81,10 +81,10 @@ export class ViewChanger {
   }
 
   /**
-   * After an admission is executed, starts a view change into the new configuration. The ViewChange seals
+   * After a readmission is executed, starts a view change into the new configuration. The ViewChange fences
    * everything that this replica signed in the previous configuration.
    */
-  reconfigure(): void {
+  onReadmission(): void {
     const to = successorOf(this.#context, this.#position.view);
     if (to !== null) this.leave(to);
   }
@@ -186,7 +186,7 @@ export class ViewChanger {
 
   /** Takes every view change step that is possible now. Call it after each event that may enable a step. */
   pump(): void {
-    this.reconfigure();
+    this.onReadmission();
     const unestablished = judgeNewViews(this.#views);
     if (unestablished !== null) this.#acker.proceed(unestablished);
     this.#views.newViews.trim(this.#position.baseView);

@@ -161,7 +161,7 @@ export class UntrustedInstance<Slot extends UntrustedSlot, C extends Change> imp
   }
 
   /** Does nothing: these protocols do not depend on the state of a trusted subsystem. */
-  reconfigure(): void {}
+  onReadmission(): void {}
 
   suspect(view: View): void {
     this.#hub.views.start(view);

@@ -225,7 +225,7 @@ test("many changes are written to the disk between checkpoints, and the digest s
   expect(stage.disk.nodes.size).toBe(other.disk.nodes.size);
 });
 
-test("sealing keeps pace with batches that change more than a slice, so the next checkpoint finds the previous one done", () => {
+test("hashing keeps pace with batches that change more than a slice, so the next checkpoint finds the previous one done", () => {
   const stage = new Stage().put(0, 3_000, 1);
   const taking = stage.form.take(new Uint8Array(0));
   const SLICE_BYTES = 10_000;
@@ -236,7 +236,7 @@ test("sealing keeps pace with batches that change more than a slice, so the next
   expect(batches).toBeLessThan(10);
 });
 
-test("while the disk is busy, a sealing only follows the commands, unless it must end", () => {
+test("while the disk is busy, hashing only follows the commands, unless it must end", () => {
   const stage = new Stage(Object.assign(new ModelDisk(), { isBusy: true })).put(0, 3_000, 1);
   const taking = stage.form.take(new Uint8Array(0));
   const { end } = stage.nodes;

@@ -4,9 +4,9 @@ import type { Entry } from "../../../state-tree/entries.ts";
 import type { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { Branch, type Node } from "../../../state-tree/node.ts";
 import type { SavedNodes } from "../../../state-tree/node-store.ts";
-import { Sealing } from "../../../state-tree/sealing.ts";
 import type { SortedEntries } from "../../../state-tree/sorted-entries.ts";
 import { type Entries, type Replaced, StateTree, type TreeView } from "../../../state-tree/state-tree.ts";
+import { TreeHashing } from "../../../state-tree/tree-hashing.ts";
 import { WatchedEntries } from "../../../state-tree/watched-entries.ts";
 import { MerkleTree } from "../../../wire/merkle.ts";
 import { type Anchor, pageLeaf } from "../../../wire/peers/anchor.ts";
@@ -33,10 +33,10 @@ export const TREE_LEAVES = 2;
 /** The first four bytes of page 1. A flat state's page 1 begins with its page count, which is never 0. */
 const TREE_MARK = 0;
 /**
- * Sealing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun
- * the slices, unsealed pages pile up in memory, and the next checkpoint has to seal them all at once.
+ * Hashing proceeds at least this many times as fast as commands change pages. Otherwise large batches outrun
+ * the slices, unhashed pages pile up in memory, and the next checkpoint has to hash them all at once.
  */
-const SEALED_PER_CHANGED = 2;
+const HASHED_PER_CHANGED = 2;
 
 const KEY = new Scratch(512);
 
@@ -57,8 +57,8 @@ export class TreeForm {
   /** Ids of nodes that are on the disk but in no tree. */
   #orphanIds: readonly number[] = [];
   /** The running early write of changes, ahead of the next checkpoint. */
-  #earlyWrite: Sealing | null = null;
-  /** The tree's `changedBytes` at the previous slice of sealing. */
+  #earlyWrite: TreeHashing | null = null;
+  /** The tree's `changedBytes` at the previous slice of hashing. */
   #changedAtSlice = 0;
 
   constructor(nodes: HotNodes, { clients, epoch, service, direct = [], quota, rules }: StateParts) {
@@ -95,10 +95,10 @@ export class TreeForm {
     this.#replacedNodes = [];
     const orphanIds = this.#orphanIds;
     this.#orphanIds = [];
-    const sealing = new Sealing(root, this.#nodes);
+    const hashing = new TreeHashing(root, this.#nodes);
     return {
       advance: (bytes) =>
-        sealing.advance(this.#paced(bytes))
+        hashing.advance(this.#paced(bytes))
           ? this.#takenState(part, root, { dropped: idsOf(replaced).concat(orphanIds) })
           : null,
     };
@@ -111,7 +111,7 @@ export class TreeForm {
   writeEarly(bytes: number): void {
     const slice = this.#paced(bytes);
     if (this.#earlyWrite === null && this.#tree.changedBytes > this.#nodes.changedBytesMax)
-      this.#earlyWrite = new Sealing(this.#captureRoot(), this.#nodes);
+      this.#earlyWrite = new TreeHashing(this.#captureRoot(), this.#nodes);
     if (this.#earlyWrite?.advance(slice) === true) this.#earlyWrite = null;
   }
 
@@ -153,14 +153,14 @@ export class TreeForm {
   }
 
   /**
-   * The size of the next slice of sealing: `bytes`, or more if commands have changed many pages since the
+   * The size of the next slice of hashing: `bytes`, or more if commands have changed many pages since the
    * previous slice. While the disk is busy, only those changes count, so that its backlog holds up no command.
    */
   #paced(bytes: number): number {
     const growth = this.#tree.changedBytes - this.#changedAtSlice;
     this.#changedAtSlice = this.#tree.changedBytes;
     const mayYield = bytes < Number.POSITIVE_INFINITY && this.#nodes.isStoreBusy;
-    return Math.max(mayYield ? 0 : bytes, SEALED_PER_CHANGED * growth);
+    return Math.max(mayYield ? 0 : bytes, HASHED_PER_CHANGED * growth);
   }
 
   #captureRoot(): Branch {
@@ -182,7 +182,7 @@ export class TreeForm {
   }
 
   #takenState(part: Uint8Array, root: Branch, gone: Pick<SavedNodes, "dropped" | "only">): TakenState {
-    invariant(root.digest !== null, "the tree must be sealed");
+    invariant(root.digest !== null, "the tree must be hashed");
     const tree = new MerkleTree([pageLeaf(0, part, this.#nodes.hash), root.digest], this.#nodes.hash);
     this.#checkpointRoot = root;
     return {

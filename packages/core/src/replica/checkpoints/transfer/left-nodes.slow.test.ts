@@ -6,8 +6,8 @@ import { Port } from "../../../effects/port.ts";
 import { ROOT } from "../../../kernel/ids.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import type { Branch } from "../../../state-tree/node.ts";
-import { Sealing } from "../../../state-tree/sealing.ts";
 import { StateTree } from "../../../state-tree/state-tree.ts";
+import { TreeHashing } from "../../../state-tree/tree-hashing.ts";
 import { Anchor } from "../../../wire/peers/anchor.ts";
 import { CheckpointProof } from "../../../wire/peers/progress.ts";
 import type { FetchNodes, StatePages } from "../../../wire/peers/state-transfer.ts";
@@ -27,9 +27,9 @@ class Source {
     return this;
   }
 
-  sealed(): Branch {
+  hashed(): Branch {
     const { root } = this.tree.capture();
-    new Sealing(root, this.nodes).advance(Number.POSITIVE_INFINITY);
+    new TreeHashing(root, this.nodes).advance(Number.POSITIVE_INFINITY);
     return root;
   }
 }
@@ -68,13 +68,13 @@ function fetch(disk: ModelDisk, source: Source, root: Branch, most = Number.POSI
 
 test("a transfer keeps its fetched nodes across a restart, also for a newer state", () => {
   const source = new Source().put(0, 40_000, 1);
-  const root = source.sealed();
+  const root = source.hashed();
   const whole = fetch(new ModelDisk(), source, root);
   expect(whole.entries).toBe(40_000);
   const disk = new ModelDisk();
   let came = 0;
   for (const most of [2_000_000, 3_000_000]) came += fetch(disk, source, root, most).bytes;
-  const newer = source.put(0, 3, 2).sealed();
+  const newer = source.put(0, 3, 2).hashed();
   const last = fetch(disk, source, newer);
   expect(last.entries).toBe(40_000);
   // Branches of which something is missing come again, and so do pages that have changed.
@@ -84,7 +84,7 @@ test("a transfer keeps its fetched nodes across a restart, also for a newer stat
 
 test("a branch that lacks something, or is damaged, does not count as whole", () => {
   const source = new Source().put(0, 5_000, 1);
-  const root = source.sealed();
+  const root = source.hashed();
   for (const spoil of [(id: number) => id % 50 === 0, (id: number) => id === 7]) {
     const disk = new ModelDisk();
     fetch(disk, source, root);

@@ -7,8 +7,8 @@ import { ROOT } from "../../../kernel/ids.ts";
 import { Misbehaviour } from "../../../kernel/misbehaviour.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import { MemoryNodes } from "../../../state-tree/node-store.ts";
-import { Sealing } from "../../../state-tree/sealing.ts";
 import { StateTree } from "../../../state-tree/state-tree.ts";
+import { TreeHashing } from "../../../state-tree/tree-hashing.ts";
 import type { Anchor } from "../../../wire/peers/anchor.ts";
 import { FetchNodes, type NodePlace, StateDeclined, StatePages } from "../../../wire/peers/state-transfer.ts";
 import { PENDING_ANSWERS_MAX } from "./pending-answers.ts";
@@ -32,7 +32,7 @@ class Stage {
   constructor() {
     const nodes = new HotNodes(digestOf, new MemoryNodes());
     const { root } = new StateTree(nodes).capture();
-    new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+    new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
     const port = new Port({ push: (effect) => void this.effects.push(effect) }, ROOT);
     const later = (): void => {
       this.#isTimerSet = true;
@@ -106,7 +106,7 @@ test("a peer's request for a damaged node is reported to the store, gets no answ
   });
   const nodes = new HotNodes(digestOf, store);
   const { root } = new StateTree(nodes).capture();
-  new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+  new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
   for (let id = 1; id < root.id; id += 1) store.write(id, Uint8Array.of(9));
   const stage = new Stage();
   stage.snapshots.onSaved(SEQ, new TreeSnapshot(nodes.rootAt(root.id), nodes));

@@ -20,7 +20,7 @@ const STUCK_TICKS = 50;
  * ends although a faulty peer declines every state.
  */
 const DECLINED_TARGET_TICKS = 100;
-/** A source's word that its answer is on the way moves a deadline by this many ticks. */
+/** A source's notice that its answer is on the way extends the deadline by this many ticks of the transfer's timer. */
 const ARRIVAL_TICKS = 100;
 
 export interface StateTransferOptions {

@@ -8,8 +8,8 @@ import { rulesOf } from "../../../kernel/rules.ts";
 import { HotNodes } from "../../../state-tree/hot-nodes.ts";
 import type { Branch } from "../../../state-tree/node.ts";
 import { MemoryNodes } from "../../../state-tree/node-store.ts";
-import { Sealing } from "../../../state-tree/sealing.ts";
 import { pagesOf, StateTree } from "../../../state-tree/state-tree.ts";
+import { TreeHashing } from "../../../state-tree/tree-hashing.ts";
 import { Anchor } from "../../../wire/peers/anchor.ts";
 import type { Message } from "../../../wire/peers/messages.ts";
 import { CheckpointProof } from "../../../wire/peers/progress.ts";
@@ -22,9 +22,9 @@ const utf8 = (text: string): Uint8Array => new TextEncoder().encode(text);
 /** Of all trees here, those of the source and ours. */
 const nodes = new HotNodes(digestOf, new MemoryNodes(), 100_000);
 
-function sealed(tree: StateTree): Branch {
+function hashed(tree: StateTree): Branch {
   const { root } = tree.capture();
-  new Sealing(root, nodes).advance(Number.POSITIVE_INFINITY);
+  new TreeHashing(root, nodes).advance(Number.POSITIVE_INFINITY);
   return root;
 }
 
@@ -81,7 +81,7 @@ const contentOf = (root: Branch): string[] => {
 };
 
 test("a whole tree comes from its root down, in requests of bounded size", () => {
-  const root = sealed(treeOf(5_000));
+  const root = hashed(treeOf(5_000));
   const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes, own: null, before: null });
   expect(collecting.progress).toEqual({ done: 0, of: 0 });
   fetchAll(collecting, root);
@@ -96,9 +96,9 @@ test("a whole tree comes from its root down, in requests of bounded size", () =>
 
 test("three changes among five thousand entries fetch only three pages and their paths", () => {
   const tree = treeOf(5_000);
-  const own = sealed(tree);
+  const own = hashed(tree);
   for (const i of [7, 77, 777]) tree.put(key(i), new Uint8Array(200).fill(i + 1));
-  const root = sealed(tree);
+  const root = hashed(tree);
   const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes, own, before: null });
   expect(fetchAll(collecting, root)).toBeLessThan(30_000);
   expect(collecting.progress).toEqual({ done: 3, of: 3 });
@@ -109,10 +109,10 @@ test("three changes among five thousand entries fetch only three pages and their
 test("every place of a tree that has come has a node of its own, those without entries too", () => {
   // Only a trie has several empty pages.
   const rules = rulesOf({ featureLevel: 9 });
-  const own = sealed(new StateTree(nodes, rules));
+  const own = hashed(new StateTree(nodes, rules));
   const tree = new StateTree(nodes, rules);
   for (let i = 0; i < 500; i += 1) tree.put(utf8(`${i % 2 === 0 ? "A" : "G"} ${i}`), new Uint8Array(200));
-  const root = sealed(tree);
+  const root = hashed(tree);
   const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes, own, before: null });
   fetchAll(collecting, root);
   const ids = [...pagesOf(nodes, collecting.root)].map(({ id }) => id);
@@ -121,19 +121,19 @@ test("every place of a tree that has come has a node of its own, those without e
 
 test("nodes that were fetched for an older state are reused for a newer one", () => {
   const tree = treeOf(12_000);
-  const old = sealed(tree);
+  const old = hashed(tree);
   const first = new TreeCollecting({ anchor: anchorOf(old), nodes, own: null, before: null });
   const half = fetchAll(first, old, { most: 600_000 });
   expect(first.complete).toBe(false);
   tree.put(key(7), new Uint8Array(200).fill(99));
-  const root = sealed(tree);
+  const root = hashed(tree);
   const second = new TreeCollecting({ anchor: anchorOf(root, 16), nodes, own: null, before: first });
   expect(fetchAll(second, root)).toBeLessThan(root.length * 1.1 - half + 50_000);
   expect(contentOf(second.root)).toEqual(contentOf(root));
 });
 
 test("a wrong node is its sender's fault, and nothing of it counts", () => {
-  const root = sealed(treeOf(100));
+  const root = hashed(treeOf(100));
   const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes, own: null, before: null });
   const { opening } = collecting;
   const good = answer(root, collecting.request(opening, 1)) as StatePages;
@@ -162,7 +162,7 @@ test("a wrong node is its sender's fault, and nothing of it counts", () => {
 });
 
 test("the driver's digests of an answer replace the hashing, and no copy of the answer has them", () => {
-  const root = sealed(treeOf(100));
+  const root = hashed(treeOf(100));
   const ours = new HotNodes(() => expect.unreachable(), new MemoryNodes());
   const collecting = new TreeCollecting({ anchor: anchorOf(root), nodes: ours, own: null, before: null });
   const pages = answer(root, collecting.request(collecting.opening, 1)) as StatePages;
@@ -174,7 +174,7 @@ test("the driver's digests of an answer replace the hashing, and no copy of the 
 });
 
 test("a full answer is a frame of at most 1 MiB", () => {
-  const root = sealed(treeOf(12_000));
+  const root = hashed(treeOf(12_000));
   const ours = new HotNodes(digestOf, new MemoryNodes());
   const collecting = new TreeCollecting({
     anchor: anchorOf(root),
@@ -194,7 +194,7 @@ test("a full answer is a frame of at most 1 MiB", () => {
 });
 
 test("a request for unknown nodes or for too many gets nothing", () => {
-  const root = sealed(treeOf(3_000, 1_000));
+  const root = hashed(treeOf(3_000, 1_000));
   const asking = (places: FetchNodes["places"]): StatePages | null =>
     answer(root, new FetchNodes({ seq: 8, ticket: 1, places }));
   expect(asking([{ depth: 0, path: "" }])?.pieces).toHaveLength(1);
@@ -226,7 +226,7 @@ test("neither side holds what is transferred, and the source names each node to 
   const tree = new StateTree(writer);
   for (let i = 0; i < 3_000; i += 1) tree.put(key(i), new Uint8Array(500));
   const { root: written } = tree.capture();
-  new Sealing(written, writer).advance(Number.POSITIVE_INFINITY);
+  new TreeHashing(written, writer).advance(Number.POSITIVE_INFINITY);
 
   let named = [written.id];
   const unnamed: number[] = [];

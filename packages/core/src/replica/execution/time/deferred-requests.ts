@@ -1,7 +1,7 @@
 import { SetMap } from "../../../kernel/containers/set-map.ts";
-import { isWithinShare } from "../../../kernel/fair-share.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
+import { isWithinQuota } from "../../../kernel/quotas.ts";
 import { type CallerOf, Holdings } from "../../../wire/clients/accounts.ts";
 import { Request } from "../../../wire/clients/request.ts";
 import { LIMITS } from "../../../wire/limits.ts";
@@ -36,7 +36,7 @@ export interface Deferred {
 }
 
 /**
- * An identity that is alone is crowded at a quarter of its share. The rest is for results and for accepted
+ * An identity that is alone is crowded at a quarter of its quota. The rest is for results and for accepted
  * requests.
  */
 const CROWDED_FACTOR = 7;
@@ -99,16 +99,16 @@ export class DeferredRequests {
   }
 
   /**
-   * Whether a caller uses so much of its share that replicas should accept no more of its requests for
+   * Whether a caller uses so much of its quota that replicas should accept no more of its requests for
    * now.
    */
   isCrowded(caller: Digest): boolean {
     return (
-      !isWithinShare(
+      !isWithinQuota(
         CROWDED_FACTOR * this.#bytes.counted(caller),
         this.#bytes.total,
         2 * TIME_LIMITS.deferredBytesMax,
-      ) || !isWithinShare(CROWDED_FACTOR * this.#counts.counted(caller), this.size, TIME_LIMITS.deferredMax)
+      ) || !isWithinQuota(CROWDED_FACTOR * this.#counts.counted(caller), this.size, TIME_LIMITS.deferredMax)
     );
   }
 
@@ -122,7 +122,7 @@ export class DeferredRequests {
     if (this.size >= TIME_LIMITS.deferredMax || this.of(request.client).length >= this.#perClientMax)
       return false;
     const own = this.#counts.counted(this.#callerOf(request.identity), 1);
-    if (own > this.#perClientMax && !isWithinShare(own, this.size + 1, TIME_LIMITS.deferredMax)) return false;
+    if (own > this.#perClientMax && !isWithinQuota(own, this.size + 1, TIME_LIMITS.deferredMax)) return false;
     return this.#hasRoomFor(request.identity, request.bytes.length + bytesOf(results));
   }
 

@@ -1,4 +1,4 @@
-import { isWithinShare } from "../../../kernel/fair-share.ts";
+import { isWithinQuota } from "../../../kernel/quotas.ts";
 
 /**
  * Limits on deferred requests and scheduled commands. They affect results, so they must be equal at all
@@ -28,5 +28,5 @@ export interface Usage {
 
 /** Whether the usage is within a limit for one client. All clients together have twice that room. */
 export function fits({ own, total }: Usage, limit: number): boolean {
-  return isWithinShare(own, total, 2 * limit);
+  return isWithinQuota(own, total, 2 * limit);
 }

@@ -3,45 +3,45 @@
  * feature level.
  */
 export const WORK_LIMITS = {
-  /** An identity begins no operation while its debt is this high. The end of a round repays this much. */
+  /** An identity begins no operation while its deficit is this high. The end of a round refills this much. */
   identityMax: 40_000,
   /** The same for all identities together. */
   totalMax: 120_000,
-  /** A debt of this size begins a round, which may end before the identity must wait. */
-  earlyRoundDebt: 20_000,
+  /** A deficit of this size begins a round, which may end before the identity must wait. */
+  earlyRoundDeficit: 20_000,
   /** An identity is alone after this many rounds without a request of another one. */
   aloneRounds: 4,
   /** The work of an identity that is alone is divided by this, so it may do as much as all together. */
   aloneDivisor: 3,
-  /** Each entry repays this much of every debt, so that a light load needs no rounds. */
+  /** Each entry refills every bucket by this much, so that a light load needs no rounds. */
   perEntry: 4_000,
   /**
-   * Entries repay no debt above this. A client can have many entries ordered while its long
+   * Entries refill no bucket whose deficit is above this. A client can have many entries ordered while its long
    * operation runs, and they would let the next one run before anybody else's request.
    */
-  longDebt: 80_000,
+  longDeficit: 80_000,
   /**
    * A new request has one unit free for this many of its bytes, because sending and logging them has already
    * slowed the client.
    */
   freeBytesPerUnit: 32,
-  /** An identity's debt is cut off here. */
-  debtMax: 1_000_000,
+  /** An identity's deficit is cut off here. */
+  deficitMax: 1_000_000,
   /** No further scheduled command begins in an entry after this much work of scheduled commands. */
   scheduledMax: 120_000,
   /**
-   * Only this much of a round's checks of leases becomes debt, so that their owner still gets turns to renew
+   * Only this much of a round's checks of leases costs tokens, so that their owner still gets turns to renew
    * its other leases.
    */
-  expiryDebtMax: 20_000,
-  /** The most debt for a round's steps of a deletion. The rest of the turn is for reads and renewals. */
+  expiryDeficitMax: 20_000,
+  /** The most tokens for a round's steps of a deletion. The rest of the turn is for reads and renewals. */
   deletionStepMax: 30_000,
 } as const;
 
 /** How jobs share the execution with calls, in units of work. */
 export const JOB_WORK = {
   /** All jobs together in one round. Calls that keep the replicas busy do at least this much between two rounds. */
-  perRound: WORK_LIMITS.earlyRoundDebt as number,
+  perRound: WORK_LIMITS.earlyRoundDeficit as number,
   /** The same while no request has run since their last round. A round costs as much as hundreds of entries. */
   perIdleRound: WORK_LIMITS.totalMax as number,
   /** A job's command gets as many entries as take about this much, within the next two numbers. */

@@ -1,5 +1,5 @@
-import { Shares } from "../../../kernel/fair-share.ts";
 import type { Digest } from "../../../kernel/ids.ts";
+import { Quotas } from "../../../kernel/quotas.ts";
 import { type OrderPosition, START } from "../../base/order-position.ts";
 import { planRead, type ReadReason } from "../../base/read-plan.ts";
 import { ReadBarriers, type ReadBarriersOptions } from "../barriers/read-barriers.ts";
@@ -75,11 +75,11 @@ export class StateReads {
   readonly barriers: ReadBarriers<PendingRead>;
   readonly #options: StateReadsOptions;
   readonly #pending = new Set<PendingRead>();
-  readonly #waitingPlaces: Shares;
+  readonly #waitingPlaces: Quotas;
 
   constructor(options: StateReadsOptions) {
     this.#options = options;
-    this.#waitingPlaces = new Shares(options.waitingMax, options.holderOf);
+    this.#waitingPlaces = new Quotas(options.waitingMax, options.holderOf);
     this.barriers = new ReadBarriers(options, (...found) => this.#release(...found));
   }
 

@@ -129,9 +129,9 @@ test("a member vouches for no result while a queue of scheduled commands is behi
   expect(ask().vouch?.digests).toEqual([hash(new Uint8Array(0))]);
 });
 
-test("an account with the debt of a long operation gets no vouch", () => {
+test("an account with the deficit of a long operation gets no vouch", () => {
   const { ask, state } = start();
-  state.turns.addDebt(ALICE, 600_000);
+  state.workLimiter.spend(ALICE, 600_000);
   expect([ask(ALICE).vouch, ask(BOB).vouch]).toEqual([null, expect.anything()]);
 });
 

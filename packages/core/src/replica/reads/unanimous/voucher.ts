@@ -30,7 +30,7 @@ export interface VoucherOptions extends Callers {
   /** Whether the present state is of the bundle's epoch, and admits the key as the caller that it expects. */
   readonly serves: (caller: Digest, bundle: QueryBundle) => boolean;
   /** Whether the payer's account has just had a long operation ordered. Its reads then wait for its turn too. */
-  readonly hasLongDebt: (payer: Digest) => boolean;
+  readonly hasLongDeficit: (payer: Digest) => boolean;
 }
 
 /** A bundle, as a member is asked about it. */
@@ -177,7 +177,7 @@ export class Voucher {
     const { serves, self, runId } = this.#options;
     const { way, reason } = planRead({
       "not-serving": !serves(open.caller, open.bundle),
-      busy: !this.#hasBudget(open) || this.#options.hasLongDebt(open.payer),
+      busy: !this.#hasBudget(open) || this.#options.hasLongDeficit(open.payer),
       restart: !this.#runs.check(self, runId),
     });
     if (way === "ordered") return this.#refuse(open, reason);

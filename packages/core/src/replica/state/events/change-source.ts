@@ -26,7 +26,7 @@ export interface ChangeSourceParts {
   readonly open: (work: WorkMeter) => PastChanges | null;
 }
 
-/** Answers certified reads from the history of a service's changes, for the watches of etcd's API. */
+/** Answers certified reads from the revision log of a service's changes, for the watches of etcd's API. */
 export class ChangeSource implements ReadSource {
   readonly topic: ReadTopic = ReadTopic.Changes;
   readonly log: PagedLog = {
@@ -50,7 +50,7 @@ export class ChangeSource implements ReadSource {
     return this.#parts.service.mayReadEvents?.(client, filter) ?? true;
   }
 
-  /** If the history lacks the next change, the question has no answer, so the reader is refused at once. */
+  /** If the revision log lacks the next change, the question has no answer, so the reader is refused at once. */
   resolve(bytes: Uint8Array): Uint8Array | null {
     const request = decodeChangeRequest(bytes);
     const span = { ...request, last: this.#parts.events.count };
@@ -78,7 +78,7 @@ export class ChangeSource implements ReadSource {
     return units;
   }
 
-  /** The history may have freed changes while a reader waited. The reader needs none that are of other keys. */
+  /** The revision log may have freed changes while a reader waited. The reader needs none that are of other keys. */
   #read(changes: PastChanges | null, span: ChangeSpan, workMax: number): ChangePage | undefined {
     const page = changes?.read(span, workMax);
     if (page !== undefined) return page;

@@ -45,7 +45,7 @@ describe.each([
     expect(textOf(open(level).read(5_001))).toContain("later");
   });
 
-  test("an erasure reaches the events that only a writer's share still keeps", () => {
+  test("an erasure reaches the events that only a writer's quota still keeps", () => {
     const { open, count } = emptyLog();
     emit(open(before), "secret", 3);
     emit(open(before), "later", 2);
@@ -55,7 +55,7 @@ describe.each([
     log.trim(AMPLE);
     log.flush();
     expect(count("secret")).toBe(0);
-    expect([...(open(level, 3).shares?.after(0) ?? [])].map(({ number }) => number)).toEqual([4, 5]);
+    expect([...(open(level, 3).quotas?.after(0) ?? [])].map(({ number }) => number)).toEqual([4, 5]);
   });
 
   test("a number beyond the log's end erases no future event", () => {

@@ -207,7 +207,7 @@ test("the service decides who may read which prefix, and its throw is a refusal"
   expect(() => answer({ type: "page", filter: ALL_EVENTS, after: 0, last: 0 })).toThrow(DecodeError);
 });
 
-/** A log whose shares have 4 events and 4 KiB. */
+/** A log whose quotas have 4 events and 4 KiB. */
 function withWriters() {
   const opened = open({ eventsKept: 1_024, eventBytesKept: 1_048_576 });
   const { log, resolve, page } = opened;
@@ -236,7 +236,7 @@ test.each([
   expect([watch("a/", 0), watch("", 0)]).toEqual(["expired", "expired"]);
 });
 
-test("after a restore, no watch continues from an old position with the events of a share", () => {
+test("after a restore, no watch continues from an old position with the events of a quota", () => {
   const { log, tree, write, watch } = withWriters();
   write(1, "jobs/1");
   for (let i = 0; i < 2_000; i += 1) write(2, "a");
@@ -246,7 +246,7 @@ test("after a restore, no watch continues from an old position with the events o
   expect(watch("jobs/", 0)).toBe("expired");
 });
 
-test("with more writers than shares and with restarts, a watch gets all its events or expires", () => {
+test("with more writers than quotas and with restarts, a watch gets all its events or expires", () => {
   const steady = withWriters();
   const restarted = withWriters();
   const random = new Random(1);

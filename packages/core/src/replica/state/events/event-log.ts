@@ -10,8 +10,8 @@ import { Writer } from "../../../wire/writer.ts";
 import { configuredLimits } from "../retention/retention.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { FILTER_BYTES_MAX } from "./event-questions.ts";
+import { EVENT_QUOTAS, EventQuotas } from "./event-quotas.ts";
 import { type EventRecords, type Header, LOG_TAG } from "./event-records.ts";
-import { EVENT_SHARES, EventShares } from "./event-shares.ts";
 import { openRecords } from "./level-9/open-records.ts";
 
 /** Number of the newest events whose keys are also in memory, where many filters can be tried cheaply. */
@@ -57,9 +57,9 @@ export class EventLog implements DirectPart {
   readonly #rules: Rules;
   /** The log's entries in the state tree; null before {@link open}. */
   #entries: Entries | null = null;
-  /** An event's label is the tag of its writer's share, or 0. */
+  /** An event's label is the tag of its writer's quota, or 0. */
   #records: EventRecords | null = null;
-  #shares: EventShares | null = null;
+  #quotas: EventQuotas | null = null;
   #hasUnwrittenMarks = false;
   #end = LOG_START;
   #expiredUpTo = LOG_START;
@@ -124,10 +124,10 @@ export class EventLog implements DirectPart {
   }
 
   /**
-   * The events that are kept for their writers after they have left the log; null if the log has no shares.
+   * The events that are kept for their writers after they have left the log; null if the log has no quotas.
    */
-  get shares(): Pick<EventShares, "covers" | "after"> | null {
-    return this.#shares;
+  get quotas(): Pick<EventQuotas, "covers" | "after"> | null {
+    return this.#quotas;
   }
 
   /** An estimate of how many events the retention covers, if their sizes stay as they are. */
@@ -149,10 +149,10 @@ export class EventLog implements DirectPart {
     return this.#end.bytes - this.#expiredUpTo.bytes;
   }
 
-  /** The size of all stored events, with their headers and the writers' shares. */
+  /** The size of all stored events, with their headers and the writers' quotas. */
   get storedBytes(): number {
     const headerBytes = (this.count - this.deleted) * HEADER_BYTES;
-    return this.#end.bytes - this.#deletedUpTo.bytes + headerBytes + (this.#shares?.bytes ?? 0);
+    return this.#end.bytes - this.#deletedUpTo.bytes + headerBytes + (this.#quotas?.bytes ?? 0);
   }
 
   /** Whether events up to the retention's `eventsAfter` may still be stored. */
@@ -166,7 +166,7 @@ export class EventLog implements DirectPart {
       this.#isErasing ||
       this.#exceedsBytes(this.#expiredUpTo, bytesKept) ||
       this.#mayDelete(bytesKept) ||
-      this.#shares?.above(bytesKept) !== undefined
+      this.#quotas?.above(bytesKept) !== undefined
     );
   }
 
@@ -181,7 +181,7 @@ export class EventLog implements DirectPart {
     this.#hasUnwrittenMarks = true;
     repeat(appended, () => (this.#exceedsBytes(this.#expiredUpTo, bytesKept) ? this.#expireOldest() : 0));
     repeat(appended, () => (this.#mayDelete(bytesKept) ? this.#deleteOldest() : 0));
-    repeat(appended, () => this.#shares?.above(bytesKept)?.deleteOldest() ?? 0);
+    repeat(appended, () => this.#quotas?.above(bytesKept)?.deleteOldest() ?? 0);
   }
 
   open(entries: Entries): void {
@@ -197,8 +197,8 @@ export class EventLog implements DirectPart {
     this.#hasRestricted = input?.remaining ? input.flag() : false;
     const next = { number: this.count + 1 - this.#shift, start: this.#end.bytes };
     this.#records = openRecords(entries, { tag: LOG_TAG, next }, this.deleted + 1 - this.#shift, this.#rules);
-    if (this.#configuredLimit.count >= EVENT_SHARES.perRetention)
-      this.#shares = new EventShares(entries, this.#configuredLimit, this.deleted, this.#rules);
+    if (this.#configuredLimit.count >= EVENT_QUOTAS.perRetention)
+      this.#quotas = new EventQuotas(entries, this.#configuredLimit, this.deleted, this.#rules);
     this.#trimmedAtBytes = this.#end.bytes;
     this.#openedAt = this.count;
     const erased = this.#lastToErase === 0 ? undefined : entries.get(ERASED_KEY);
@@ -216,22 +216,22 @@ export class EventLog implements DirectPart {
     this.#expiredUpTo = moved(this.#expiredUpTo);
     this.#deletedUpTo = moved(this.#deletedUpTo);
     this.#shift += step;
-    this.#shares?.expireAll(last);
-    this.#shares?.flush();
+    this.#quotas?.expireAll(last);
+    this.#quotas?.flush();
     this.#restoreMark = this.count;
     this.#openedAt = this.count;
     this.#writeMarks();
   }
 
   /**
-   * The event's key must not change afterwards. An event without a key gets no share, because no filter could
+   * The event's key must not change afterwards. An event without a key gets no quota, because no filter could
    * tell it from the events of other writers.
    */
   append(event: ServiceEvent, writer?: Digest): void {
     const { key } = event;
-    const share = writer !== undefined && key.length > 0 ? this.#shares?.shareOf(writer) : undefined;
-    const bytes = this.#stored.add(event, share?.tag ?? 0);
-    share?.count(bytes);
+    const quota = writer !== undefined && key.length > 0 ? this.#quotas?.shareOf(writer) : undefined;
+    const bytes = this.#stored.add(event, quota?.tag ?? 0);
+    quota?.count(bytes);
     this.#end = { count: this.#end.count + 1, bytes: this.#end.bytes + bytes };
     this.#recentKeys[this.count % RECENT_KEYS] =
       key.length > FILTER_BYTES_MAX ? key.slice(0, FILTER_BYTES_MAX + 1) : key;
@@ -250,7 +250,7 @@ export class EventLog implements DirectPart {
   flush(): void {
     if (!this.#hasUnwrittenMarks) return;
     this.#stored.flush();
-    this.#shares?.flush();
+    this.#quotas?.flush();
     this.#writeMarks();
     this.#hasUnwrittenMarks = false;
   }
@@ -302,8 +302,8 @@ export class EventLog implements DirectPart {
     const number = this.#deletedUpTo.count + 1;
     const header = this.#header(number);
     const { start, end, label: tag } = header;
-    if (tag === 0) this.#shares?.expireAll(number);
-    else this.#shares?.take(tag, { number, encoded: this.#stored.read(number - this.#shift, header) });
+    if (tag === 0) this.#quotas?.expireAll(number);
+    else this.#quotas?.take(tag, { number, encoded: this.#stored.read(number - this.#shift, header) });
     this.#stored.deleteOldest(number - this.#shift, header);
     this.#deletedUpTo = { count: number, bytes: end };
     return end - start;
@@ -316,7 +316,7 @@ export class EventLog implements DirectPart {
       if (this.expired === this.deleted) this.#expireOldest();
       return this.#deleteOldest();
     }
-    const bytes = this.#shares?.eraseOne(this.#lastToErase) ?? 0;
+    const bytes = this.#quotas?.eraseOne(this.#lastToErase) ?? 0;
     if (bytes > 0) return bytes;
     this.#stored.eraseBefore(this.deleted + 1 - this.#shift);
     this.#entries?.put(ERASED_KEY, new Writer(6).u48(this.#lastToErase).finish());

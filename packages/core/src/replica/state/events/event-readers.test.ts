@@ -37,7 +37,7 @@ function open(tree = new StateTree(new HotNodes(hash, new MemoryNodes()))) {
 
 const requestOf = (audience: Audience) => encodeEventRequest({ filter: ALL_EVENTS, after: 0, audience });
 
-test("each audience gets the same page from memory, after a restart, and from the writer's share", () => {
+test("each audience gets the same page from memory, after a restart, and from the writer's quota", () => {
   const first = open();
   const audiences = [BANK, OTHER, undefined, "everyone" as const, REMOVED, { ...BANK, epoch: 4 }];
   const expected = [[1, 2], [2], [2], "restricted", "unknown", "unknown"];

@@ -45,10 +45,10 @@ class Replica {
     } as Entries);
   }
 
-  /** The marks, and the events that the shares keep. */
+  /** The marks, and the events that the quotas keep. */
   get summary(): unknown {
-    const { count, expired, deleted, storedBytes, shares } = this.log;
-    const kept = [...(shares?.after(0) ?? [])].map(({ number, encoded }) => [number, textOf(encoded)]);
+    const { count, expired, deleted, storedBytes, quotas } = this.log;
+    const kept = [...(quotas?.after(0) ?? [])].map(({ number, encoded }) => [number, textOf(encoded)]);
     return { count, expired, deleted, storedBytes, kept };
   }
 }
@@ -92,7 +92,7 @@ test.each([1, 2, 3, 4])(
 
       reopen(serial, [restarted]);
       expect([steady.summary, restarted.summary]).toEqual([old.summary, old.summary]);
-      hasShared ||= [...(restarted.log.shares?.after(0) ?? [])].length > 0;
+      hasShared ||= [...(restarted.log.quotas?.after(0) ?? [])].length > 0;
       if (random.below(12) === 0) for (const { log } of all) log.renumberAfter(count + serial + 1);
       else if (random.below(6) === 0) {
         const survivors = random.below(1_200);

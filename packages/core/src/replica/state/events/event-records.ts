@@ -10,7 +10,7 @@ export interface Header {
   readonly label: number;
 }
 
-/** Events with consecutive numbers, in the state's tree: those of the log, or those of one writer's share. */
+/** Events with consecutive numbers, in the state's tree: those of the log, or those of one writer's quota. */
 export interface EventRecords {
   /** Stores an event, which may be encoded, under the next number. Returns its encoded size. */
   add(event: ServiceEvent | Uint8Array, label: number): number;
@@ -26,7 +26,7 @@ export interface EventRecords {
 
 /** Whose records are opened, and the number and the `start` of the next event. */
 export interface RecordsOptions {
-  /** The tag of a share, or `LOG_TAG`. */
+  /** The tag of a quota, or `LOG_TAG`. */
   readonly tag: number;
   readonly next: { readonly number: number; readonly start: number };
 }

@@ -149,7 +149,7 @@ export class EventSource implements ReadSource {
     if (question.type !== "page") return 0;
     const { deleted } = this.#log;
     const selection = this.#selectionOf(question);
-    // The search in the shares costs about as much as a full page.
+    // The search in the quotas costs about as much as a full page.
     let read = question.after < deleted ? 2 * PAGE_EVENTS_MAX : 0;
     for (let number = Math.max(question.after, deleted) + 1; number <= question.last; number += 1) {
       if (!this.#isKnownToFail(selection, number)) read += 1;
@@ -261,7 +261,7 @@ export class EventSource implements ReadSource {
    * too.
    */
   #refusalOfLongPage(last: number): "later" | "unknown" {
-    return this.#log.shares !== null && last <= this.#log.expired ? "later" : "unknown";
+    return this.#log.quotas !== null && last <= this.#log.expired ? "later" : "unknown";
   }
 
   /**
@@ -269,12 +269,12 @@ export class EventSource implements ReadSource {
    * filter was deleted.
    */
   #readShares(filter: EventFilter, after: number, end: number): KeptPage | null {
-    const { shares } = this.#log;
-    if (shares?.covers(filter, after) !== true) return null;
+    const { quotas } = this.#log;
+    if (quotas?.covers(filter, after) !== true) return null;
     const events = new Map<number, Uint8Array>();
     let count = 0;
     let bytes = 0;
-    for (const { number, encoded } of shares.after(after)) {
+    for (const { number, encoded } of quotas.after(after)) {
       if (number > end) break;
       count += 1;
       bytes += encoded.length;

@@ -1,6 +1,6 @@
-import { isWithinShare } from "../../../kernel/fair-share.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { present } from "../../../kernel/invariant.ts";
+import { isWithinQuota } from "../../../kernel/quotas.ts";
 import {
   type EncodedFailure,
   FAILURE_KINDS,
@@ -122,7 +122,7 @@ export class FailureTable {
   hasRoom(kind: FailureKind, caller: Digest): boolean {
     const { counts, bytes } = this.heldOf(kind);
     const fits = (held: Holdings, limit: number): boolean =>
-      isWithinShare(held.counted(caller, 1), held.total + 1, 2 * limit);
+      isWithinQuota(held.counted(caller, 1), held.total + 1, 2 * limit);
     return fits(counts, FAILURE_LIMITS.countMax) && fits(bytes, FAILURE_LIMITS.bytesMax);
   }
 

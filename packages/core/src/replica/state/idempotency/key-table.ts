@@ -6,7 +6,7 @@ import { accountOf } from "../../../wire/clients/user-id.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
 import { KEY_LIMITS } from "../retention/key-limits.ts";
-import { Shares } from "../retention/shares.ts";
+import { StorageShares } from "../retention/storage-shares.ts";
 import { type DirectPart, Part } from "../tree/tree-parts.ts";
 import { MARKS_KEY, noteKey, RETENTION_KEY, recordKey } from "./entry-keys.ts";
 import { ExpiryHeap } from "./expiry-heap.ts";
@@ -71,7 +71,7 @@ export interface KeyUsage {
 export class KeyTable implements DirectPart {
   readonly part: Part = Part.Idempotency;
   readonly #shareBytesMax: number;
-  readonly #shares: Shares;
+  readonly #shares: StorageShares;
   readonly #room: KeyRoom;
   /** The size that the administrators allow, and the last such size that the records have met. */
   readonly #retention: number;
@@ -90,7 +90,7 @@ export class KeyTable implements DirectPart {
   /** The identities' `shares` and the present `room` also limit the records. */
   constructor(
     shareBytes: number = KEY_LIMITS.shareBytesMax,
-    shares: Shares = new Shares({}),
+    shares: StorageShares = new StorageShares({}),
     room: KeyRoom = AMPLE_ROOM,
     retention: number = Number.POSITIVE_INFINITY,
   ) {
@@ -317,7 +317,7 @@ export class KeyTable implements DirectPart {
   }
 
   /**
-   * By how much the identity holds more than stays free, as in `isWithinShare`. Each byte that it frees lowers
+   * By how much the identity holds more than stays free, as in `isWithinQuota`. Each byte that it frees lowers
    * that excess by two, so the excess over its own share counts twice. A user has half of the limits.
    */
   #excessOf(identity: Digest): number {

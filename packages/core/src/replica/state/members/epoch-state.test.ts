@@ -2,8 +2,13 @@ import { hash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Digest } from "../../../kernel/ids.ts";
 import { Request } from "../../../wire/clients/request.ts";
-import { type Change, changeOf, digestOfChange, encodeChange } from "../../../wire/members/change.ts";
 import { readyFields } from "../../../wire/members/ready.ts";
+import {
+  digestOfReconfiguration,
+  encodeReconfiguration,
+  type Reconfiguration,
+  reconfigurationOf,
+} from "../../../wire/members/reconfiguration.ts";
 import type { HistoryObserver } from "../../base/history-observer.ts";
 import { historyInEpoch } from "../../epochs/slot-offset.ts";
 import { EpochState, type EpochStateOptions, Readiness } from "./epoch-state.ts";
@@ -12,7 +17,7 @@ import { Membership } from "./membership.ts";
 const digestOf = (bytes: Uint8Array): string => hash("sha256", bytes, "binary");
 const keyOf = (name: string): Digest => name.repeat(32);
 const SIGNATURE = new Uint8Array(64);
-const CHANGE: Change = {
+const CHANGE: Reconfiguration = {
   epoch: 3,
   serial: 1,
   description: Uint8Array.of(1),
@@ -28,21 +33,25 @@ function createState(options: Partial<EpochStateOptions> = {}): EpochState {
 }
 
 /** Each letter of `approvers` is one approval. The signature of a capital letter is invalid. */
-function proposal(change: Change, approvers = "ab", digest = digestOfChange(change, digestOf)): Request {
+function proposal(
+  change: Reconfiguration,
+  approvers = "ab",
+  digest = digestOfReconfiguration(change, digestOf),
+): Request {
   const approvals = [...approvers].map((name) => ({
     key: keyOf(name.toLowerCase()),
     signature: SIGNATURE,
     valid: null,
   }));
-  const operations = [encodeChange({ change, digest, approvals })];
+  const operations = [encodeReconfiguration({ change, digest, approvals })];
   const request = Request.create({ client: keyOf("o"), timestamp: 1, operations }, digestOf, () => SIGNATURE);
-  for (const [index, approval] of changeOf(request)?.approvals.entries() ?? [])
+  for (const [index, approval] of reconfigurationOf(request)?.approvals.entries() ?? [])
     approval.valid = /[a-z]/.test(approvers[index] ?? "");
   return request;
 }
 
-function ready(host: string, change: Change = CHANGE): Request {
-  const fields = readyFields(keyOf(host), { ...change, change: digestOfChange(change, digestOf) });
+function ready(host: string, change: Reconfiguration = CHANGE): Request {
+  const fields = readyFields(keyOf(host), { ...change, change: digestOfReconfiguration(change, digestOf) });
   return Request.create(fields, digestOf, () => SIGNATURE);
 }
 
@@ -61,7 +70,7 @@ test("a change needs valid approvals of enough different administrators, over it
   expect(createState({ epoch: undefined }).accepts(proposal(CHANGE))).toBe(false);
 });
 
-test.each<Partial<Change>>([
+test.each<Partial<Reconfiguration>>([
   { epoch: 2 },
   { epoch: 4 },
   { serial: 2 },

@@ -2,16 +2,16 @@ import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { invariant } from "../../../kernel/invariant.ts";
 import type { PagedState } from "../../../service/interface/service.ts";
 import type { Request } from "../../../wire/clients/request.ts";
-import {
-  APPROVED_CHANGE,
-  type ApprovedChange,
-  type Change,
-  changeOf,
-  isApproved,
-  readChange,
-} from "../../../wire/members/change.ts";
 import type { Epoch } from "../../../wire/members/handover.ts";
 import { readyOf } from "../../../wire/members/ready.ts";
+import {
+  APPROVED_RECONFIGURATION,
+  type ApprovedReconfiguration,
+  isApproved,
+  type Reconfiguration,
+  readReconfiguration,
+  reconfigurationOf,
+} from "../../../wire/members/reconfiguration.ts";
 import { encodeRoster, GENESIS_ROSTER, readRoster } from "../../../wire/members/roster.ts";
 import { DecodeError, Reader } from "../../../wire/reader.ts";
 import type { Hash } from "../../../wire/value.ts";
@@ -26,7 +26,7 @@ export const Readiness = { Awaited: 0, Ready: 1, Readmitted: 2 } as const;
 export type Readiness = (typeof Readiness)[keyof typeof Readiness];
 
 /** An approved change of epoch that has been ordered and accepted, and waits for the members to be ready. */
-export interface PendingChange extends ApprovedChange {
+export interface PendingChange extends ApprovedReconfiguration {
   /** The readiness of each member in `change.required`, in the same order. */
   readonly readiness: readonly Readiness[];
 }
@@ -47,11 +47,11 @@ export interface EpochStateOptions {
    * deterministic. If it returns false, it has left the data unchanged, and the change is cancelled. If it returns
    * "preparing", it has done a part of the work that precedes the switch, and is called again in a later round.
    */
-  readonly convert?: ((change: Change) => Conversion) | undefined;
+  readonly convert?: ((change: Reconfiguration) => Conversion) | undefined;
   /** Drops the work for an earlier change. Called before the first `convert` of a change. */
   readonly abandonPreparation?: (() => void) | undefined;
   /** Returns null unless the change alters only the clients or the access rules. */
-  readonly clientChangeOf?: ((change: Change) => ClientChange | null) | undefined;
+  readonly clientChangeOf?: ((change: Reconfiguration) => ClientChange | null) | undefined;
 }
 
 /**
@@ -130,7 +130,7 @@ export class EpochState implements PagedState {
    */
   accepts(request: Request): boolean {
     const { epoch, hash } = this.#options;
-    const approved = changeOf(request);
+    const approved = reconfigurationOf(request);
     if (approved === null || epoch === undefined) return false;
     invariant(
       approved.approvals.every(({ valid }) => valid !== null),
@@ -148,7 +148,7 @@ export class EpochState implements PagedState {
 
   /** Executes a request that {@link accepts}. The change replaces the pending one. */
   propose(request: Request): void {
-    const approved = changeOf(request) as ApprovedChange;
+    const approved = reconfigurationOf(request) as ApprovedReconfiguration;
     const { serial, required } = approved.change;
     this.#changeSerial = serial;
     this.#hasUncheckpointedChange = true;
@@ -235,7 +235,7 @@ export class EpochState implements PagedState {
       .u32(this.#changeSerial)
       .u48(this.#finalSlot ?? 0);
     if (this.#pending === null) return out.finish();
-    APPROVED_CHANGE.write(this.#pending, out);
+    APPROVED_RECONFIGURATION.write(this.#pending, out);
     return out.raw(Uint8Array.from(this.#pending.readiness)).finish();
   }
 
@@ -291,6 +291,6 @@ function areEnoughReady({ change, readiness }: PendingChange, clients: ClientCha
 }
 
 function readPending(input: Reader): PendingChange {
-  const approved = readChange(input);
+  const approved = readReconfiguration(input);
   return { ...approved, readiness: [...input.raw(approved.change.required.length)] as Readiness[] };
 }

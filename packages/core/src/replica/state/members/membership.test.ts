@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import type { Effect } from "../../../effects/effects.ts";
-import { Admission } from "../../../wire/members/admission.ts";
+import { Readmission } from "../../../wire/members/readmission.ts";
 import { decodeRoster } from "../../../wire/members/roster.ts";
 import type { SubsystemIdentity } from "../../../wire/members/subsystem-identity.ts";
 import type { Hash } from "../../../wire/value.ts";
@@ -24,35 +24,35 @@ function membership(own = identity(1, 100)): { members: Membership; effects: Eff
   return { members: new Membership({ self: 0, hash, identities: { genesis, own }, push }), effects };
 }
 
-function admission(
+function readmission(
   replica: number,
   predecessor: number,
   subsystem: SubsystemIdentity,
   valid = true,
-): Admission {
-  const made = new Admission(replica, predecessor, subsystem);
+): Readmission {
+  const made = new Readmission(replica, predecessor, subsystem);
   made.valid = valid;
   return made;
 }
 
-test("an admission that is in order makes a configuration, durable before it is used", () => {
+test("a readmission that is in order makes a configuration, durable before it is used", () => {
   const { members, effects } = membership();
-  expect(members.admit(admission(1, 1, identity(7)), hostKey(1), 5)).toBe(true);
+  expect(members.admit(readmission(1, 1, identity(7)), hostKey(1), 5)).toBe(true);
   expect(members.configuration).toBe(1);
   expect(effects.map(({ type }) => type)).toEqual(["persist", "configure"]);
   expect([members.since(1, 0), members.since(1, 1), members.since(0, 1)]).toEqual([0, 1, 0]);
 });
 
-const cases: [string, Admission, string][] = [
-  ["signed by another host", admission(1, 1, identity(7)), hostKey(2)],
-  ["signed by a client", admission(1, 1, identity(7)), "x".repeat(32)],
-  ["not attested", admission(1, 1, identity(7), false), hostKey(1)],
-  ["in the place of another identity", admission(1, 2, identity(7)), hostKey(1)],
-  ["of the present identity", admission(1, 1, identity(1, 9)), hostKey(1)],
-  ["with the keys of another replica", admission(1, 1, identity(7, 102)), hostKey(1)],
-  ["with its own old keys", admission(1, 1, identity(7, 101)), hostKey(1)],
+const cases: [string, Readmission, string][] = [
+  ["signed by another host", readmission(1, 1, identity(7)), hostKey(2)],
+  ["signed by a client", readmission(1, 1, identity(7)), "x".repeat(32)],
+  ["not attested", readmission(1, 1, identity(7), false), hostKey(1)],
+  ["in the place of another identity", readmission(1, 2, identity(7)), hostKey(1)],
+  ["of the present identity", readmission(1, 1, identity(1, 9)), hostKey(1)],
+  ["with the keys of another replica", readmission(1, 1, identity(7, 102)), hostKey(1)],
+  ["with its own old keys", readmission(1, 1, identity(7, 101)), hostKey(1)],
 ];
-test.each(cases)("an admission that is %s is skipped", (_, made, key) => {
+test.each(cases)("a readmission that is %s is skipped", (_, made, key) => {
   const { members, effects } = membership();
   expect(members.admit(made, key, 5)).toBe(false);
   expect([members.configuration, effects.length]).toEqual([0, 0]);
@@ -60,31 +60,31 @@ test.each(cases)("an admission that is %s is skipped", (_, made, key) => {
 
 test("an identity is never revived, and each return takes longer", () => {
   const { members } = membership();
-  const first = admission(1, 1, identity(7));
+  const first = readmission(1, 1, identity(7));
   expect(members.admit(first, hostKey(1), 5)).toBe(true);
   expect(members.admit(first, hostKey(1), 500)).toBe(false);
-  expect(members.admit(admission(1, 7, identity(8)), hostKey(1), 12)).toBe(false);
-  expect(members.admit(admission(1, 7, identity(8)), hostKey(1), 13)).toBe(true);
-  expect(members.admit(admission(1, 8, identity(7)), hostKey(1), 500)).toBe(false);
-  expect(members.admit(admission(1, 8, identity(9)), hostKey(1), 28)).toBe(false);
-  expect(members.admit(admission(1, 8, identity(9)), hostKey(1), 29)).toBe(true);
-  expect(members.admit(admission(2, 1, identity(20)), hostKey(2), 29)).toBe(true);
+  expect(members.admit(readmission(1, 7, identity(8)), hostKey(1), 12)).toBe(false);
+  expect(members.admit(readmission(1, 7, identity(8)), hostKey(1), 13)).toBe(true);
+  expect(members.admit(readmission(1, 8, identity(7)), hostKey(1), 500)).toBe(false);
+  expect(members.admit(readmission(1, 8, identity(9)), hostKey(1), 28)).toBe(false);
+  expect(members.admit(readmission(1, 8, identity(9)), hostKey(1), 29)).toBe(true);
+  expect(members.admit(readmission(2, 1, identity(20)), hostKey(2), 29)).toBe(true);
 });
 
 test("a replica whose signer differs from the key table is no member until that signer is admitted", () => {
   const { members } = membership(identity(7));
   expect(members.ownSince).toBe(Number.POSITIVE_INFINITY);
-  members.admit(admission(1, 1, identity(30)), hostKey(1), 5);
-  members.admit(admission(0, 1, identity(7)), hostKey(0), 6);
+  members.admit(readmission(1, 1, identity(30)), hostKey(1), 5);
+  members.admit(readmission(0, 1, identity(7)), hostKey(0), 6);
   expect(members.ownSince).toBe(2);
-  members.admit(admission(0, 7, identity(8)), hostKey(0), 60);
+  members.admit(readmission(0, 7, identity(8)), hostKey(0), 60);
   expect(members.ownSince).toBe(Number.POSITIVE_INFINITY);
 });
 
 test("a restart goes back to its checkpoint, and knows the tables that it knew", () => {
   const { members } = membership();
   const page = members.page(0);
-  members.admit(admission(1, 1, identity(7)), hostKey(1), 5);
+  members.admit(readmission(1, 1, identity(7)), hostKey(1), 5);
   const after = members.page(0);
   const { members: again, effects } = membership();
   again.load([page]);
@@ -92,7 +92,7 @@ test("a restart goes back to its checkpoint, and knows the tables that it knew",
   again.start();
   expect([again.executed, again.configuration]).toEqual([0, 1]);
   expect(effects.map(({ type }) => type)).toEqual(["configure"]);
-  expect(again.admit(admission(1, 1, identity(7)), hostKey(1), 5)).toBe(true);
+  expect(again.admit(readmission(1, 1, identity(7)), hostKey(1), 5)).toBe(true);
   expect(again.page(0)).toEqual(after);
 });
 
@@ -100,7 +100,7 @@ test("the table of a configuration that is not known yet has no digest, and aski
   const { members } = membership();
   const { members: unasked } = membership();
   expect(members.table(1)).toBeNull();
-  for (const each of [members, unasked]) each.admit(admission(1, 1, identity(7)), hostKey(1), 5);
+  for (const each of [members, unasked]) each.admit(readmission(1, 1, identity(7)), hostKey(1), 5);
   expect(members.table(1)).not.toBeNull();
   expect(members.table(1)).toBe(unasked.table(1));
 });
@@ -108,7 +108,7 @@ test("the table of a configuration that is not known yet has no digest, and aski
 test("a restart does not replace the logged roster by the older one of its checkpoint", () => {
   const { members } = membership();
   const [older, newer] = [1, 2].map((replica) => {
-    members.admit(admission(replica, 1, identity(6 + replica)), hostKey(replica), 5);
+    members.admit(readmission(replica, 1, identity(6 + replica)), hostKey(replica), 5);
     return members.page(0);
   }) as [Uint8Array, Uint8Array];
   const { members: again, effects } = membership();

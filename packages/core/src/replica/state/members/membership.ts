@@ -5,21 +5,21 @@ import { type Digest, type ReplicaId, ROOT, type SequenceNumber } from "../../..
 import { invariant } from "../../../kernel/invariant.ts";
 import type { PagedState } from "../../../service/interface/service.ts";
 import { sameBytes } from "../../../wire/clients/reply.ts";
+import { type Administrators, hasEnoughApprovals } from "../../../wire/members/approval.ts";
 import {
-  type Admission,
-  type AdmissionApprovals,
   digestOfReplacement,
   type GenesisMember,
-} from "../../../wire/members/admission.ts";
-import { type Administrators, hasEnoughApprovals } from "../../../wire/members/approval.ts";
+  type Readmission,
+  type ReadmissionApprovals,
+} from "../../../wire/members/readmission.ts";
 import { decodeRoster, encodeRoster, GENESIS_ROSTER, type Roster } from "../../../wire/members/roster.ts";
 import type { SubsystemIdentity } from "../../../wire/members/subsystem-identity.ts";
 import { DecodeError } from "../../../wire/reader.ts";
 import type { Hash } from "../../../wire/value.ts";
 
 /**
- * Minimum number of slots between the first two admissions of one replica. The distance doubles with each
- * further admission (hybster.md 10.1).
+ * Minimum number of slots between the first two readmissions of one replica. The distance doubles with each
+ * further readmission (hybster.md 10.1).
  */
 const BACK_OFF_SLOTS = 8;
 const BACK_OFF_DOUBLINGS_MAX = 10;
@@ -31,7 +31,7 @@ export interface Identities {
   /** The identity of this replica's trusted subsystem in the current run. */
   readonly own: SubsystemIdentity;
   /** The approvals of `own`, if this replica's subsystem is external and replaces another. */
-  readonly approved?: AdmissionApprovals | undefined;
+  readonly approved?: ReadmissionApprovals | undefined;
 }
 
 export interface MembershipOptions {
@@ -110,10 +110,10 @@ export class Membership implements Members, PagedState {
   }
 
   /**
-   * Whether a request signed by `key` counts as an admission, and not as a client's command. An admission
+   * Whether a request signed by `key` counts as a readmission, and not as a client's command. A readmission
    * that carries approvals counts as a command in a cluster without external subsystems.
    */
-  recognizes({ approved }: Admission, key: Digest): boolean {
+  recognizes({ approved }: Readmission, key: Digest): boolean {
     if (this.hostOf(key) === null) return false;
     return (
       approved === null || this.#options.identities?.genesis.some(({ isExternal }) => isExternal) === true
@@ -121,21 +121,21 @@ export class Membership implements Members, PagedState {
   }
 
   /**
-   * Whether an admission signed by `key` would succeed at this slot. Depends only on its bytes and the state.
+   * Whether a readmission signed by `key` would succeed at this slot. Depends only on its bytes and the state.
    */
-  admits(admission: Admission, key: Digest, seq: SequenceNumber): boolean {
-    const { replica, predecessor, subsystem, valid } = admission;
+  admits(readmission: Readmission, key: Digest, seq: SequenceNumber): boolean {
+    const { replica, predecessor, subsystem, valid } = readmission;
     if (valid !== true || this.hostOf(key) !== replica || this.executed >= CONFIGURATION_MAX) return false;
     if (predecessor !== this.epochOf(replica) || subsystem.bootEpoch === predecessor) return false;
     const member = this.#executedRoster.of(replica);
     if (member !== null && seq < member.seq + backOff(member.admissions)) return false;
-    return !this.#isUsed(subsystem) && this.#hasApproval(admission, key);
+    return !this.#isUsed(subsystem) && this.#hasApproval(readmission, key);
   }
 
-  /** Executes an admission. Returns whether it succeeded. */
-  admit(admission: Admission, key: Digest, seq: SequenceNumber): boolean {
-    if (!this.admits(admission, key, seq)) return false;
-    this.#executedRoster = this.#executedRoster.admit(admission.replica, admission.subsystem, seq);
+  /** Executes a readmission. Returns whether it succeeded. */
+  admit(readmission: Readmission, key: Digest, seq: SequenceNumber): boolean {
+    if (!this.admits(readmission, key, seq)) return false;
+    this.#executedRoster = this.#executedRoster.admit(readmission.replica, readmission.subsystem, seq);
     this.#dirty = true;
     this.#adoptRoster(this.#executedRoster);
     return true;
@@ -186,9 +186,9 @@ export class Membership implements Members, PagedState {
   }
 
   /**
-   * Whether the admission has the approvals that its replica needs: none, unless the subsystem is external.
+   * Whether the readmission has the approvals that its replica needs: none, unless the subsystem is external.
    */
-  #hasApproval({ replica, predecessor, subsystem, approved }: Admission, hostKey: Digest): boolean {
+  #hasApproval({ replica, predecessor, subsystem, approved }: Readmission, hostKey: Digest): boolean {
     const { identities, administrators, hash } = this.#options;
     if (identities?.genesis[replica]?.isExternal !== true) return approved === null;
     if (approved === null || administrators === undefined) return false;

@@ -62,7 +62,7 @@ export class Journal {
     });
   }
 
-  /** The changes of users' data, without indexes, leases and history. */
+  /** The changes of users' data, without indexes, leases and revisions. */
   dataChanges(traits: ServiceTraits): EntryChange[] {
     return [...this.#changes.values()].filter(({ key }) => traits.isData(key));
   }

@@ -14,7 +14,7 @@ import { decodeOutcome, OutcomeCode } from "../../../wire/clients/reply.ts";
 import { SERVICE_CALLER } from "../../../wire/clients/service-caller.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import { toHex } from "../../../wire/hex.ts";
-import { Shares } from "../retention/shares.ts";
+import { StorageShares } from "../retention/storage-shares.ts";
 import { PAYERS_MAX } from "./payers.ts";
 
 /** A length of 0 deletes the entry. */
@@ -201,7 +201,7 @@ test("a job's starter pays for what it adds, and gets that back when the creator
 });
 
 test("the share for each client does not apply to recurring commands", () => {
-  const shares = new Shares({ shareBytes: 1_000 });
+  const shares = new StorageShares({ shareBytes: 1_000 });
   expect([keyOf("ann"), accountOf(SERVICE_CALLER)].map((each) => shares.of(each))).toEqual([
     1_000,
     undefined,

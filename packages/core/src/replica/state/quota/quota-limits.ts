@@ -79,15 +79,15 @@ export class QuotaLimits {
    * can.
    */
   lackOfRoom(growth: number, eventBytes: number, unwritten: number, scheduledBytes: number): string | null {
-    // With the default retention the history gives way to the data. Otherwise every put grows the state, by what it replaces.
-    const keepsHistory =
+    // With the default retention the revision log gives way to the data. Otherwise every put grows the state, by what it replaces.
+    const keepsRevisions =
       this.#options.parameters.historyBytesKept !== undefined && Boolean(this.#sizes.history());
-    const grows = growth > 0 || (keepsHistory && eventBytes > 0);
+    const grows = growth > 0 || (keepsRevisions && eventBytes > 0);
     if (
       grows &&
-      this.#sizes.countedBytes(keepsHistory) + unwritten > this.#sizes.quotaBytes + this.excess.quota
+      this.#sizes.countedBytes(keepsRevisions) + unwritten > this.#sizes.quotaBytes + this.excess.quota
     ) {
-      const remedy = keepsHistory ? "compact the history" : "delete data";
+      const remedy = keepsRevisions ? "compact the history" : "delete data";
       return `the state would exceed its quota of ${this.#sizes.quotaBytes} bytes: ${remedy}, or raise the quota with destiny quota`;
     }
     // Old events make room for new ones, so `eventBytes` need none on the disks.

@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import { toHex } from "../../../wire/hex.ts";
-import type { Shares } from "../retention/shares.ts";
+import type { StorageShares } from "../retention/storage-shares.ts";
 import type { Reserve, Room } from "./reserve.ts";
 import type { SequenceParts, SequenceShares } from "./sequence-shares.ts";
 import type { StorageAccount, StorageStatus } from "./storage-account.ts";
@@ -41,7 +41,7 @@ export interface QuotaStatus {
   readonly diskRoomBytes: number | null;
   /** The identities that have a share of their own. */
   readonly shares: readonly ShareStatus[];
-  /** The other identities with the most events, history and log. Counted only while a share is set. */
+  /** The other identities with the most events, revisions and log. Counted only while a share is set. */
   readonly writers?: readonly ShareStatus<number | null>[] | undefined;
   readonly storage?: StorageStatus | undefined;
   /** The number of the newest event, and whether an erasure of events is under way. */
@@ -66,7 +66,7 @@ export function reserveStatusOf(reserve: Reserve, rooms: readonly Room[]): Reser
 
 /** Lists what identities hold. */
 export function holdingsOf(
-  shares: Shares,
+  shares: StorageShares,
   usageOf: (identity: Digest) => number,
   account: StorageAccount,
   sequences: SequenceShares | undefined,

@@ -14,7 +14,7 @@ import { SequenceOwners } from "./sequence-owners.ts";
 const MIB = 1_048_576;
 const VALUE_BYTES = MIB / 8;
 
-/** A store with a history, whose clocks advance only while a call waits. */
+/** A store with a revision log, whose clocks advance only while a call waits. */
 class Store {
   stage: Stage;
   millis = 0;

@@ -3,7 +3,7 @@ import type { Entries } from "../../../state-tree/state-tree.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import { Reader } from "../../../wire/reader.ts";
 import { Writer } from "../../../wire/writer.ts";
-import type { Shares } from "../retention/shares.ts";
+import type { StorageShares } from "../retention/storage-shares.ts";
 import { readRecord, writeRecord } from "../tree/long-record.ts";
 import type { Parties } from "./parties.ts";
 import { SequenceOwners } from "./sequence-owners.ts";
@@ -15,9 +15,9 @@ type Kind = (typeof KINDS)[number];
 /** The sizes of the sequences. They follow from the replicated state alone. */
 export interface SequenceSizes {
   readonly events: { readonly appendedBytes: number; readonly retainedBytes: number };
-  /** The history's size with and without its compacted part, and the limit of each sequence. */
+  /** The revision log's size with and without its compacted part, and the limit of each sequence. */
   measure(): { readonly stored: number; readonly counted: number; readonly limits: Record<Kind, number> };
-  storedHistoryBytes(): number;
+  storedRevisionBytes(): number;
 }
 
 /** An identity's part of each sequence. */
@@ -35,17 +35,17 @@ export interface SequenceRule {
 }
 
 /** The rule for the shares that an epoch's parameters set. */
-export function ruleOfShares(shares: Shares): SequenceRule {
+export function ruleOfShares(shares: StorageShares): SequenceRule {
   return { identityOf: accountOf, countsLog: true, shareOf: (identity) => shares.of(identity) };
 }
 
-/** The rule for several organisations without shares: each has half of the events, and of the history. */
+/** The rule for several organisations without shares: each has half of the events, and of the revision log. */
 export function ruleOfParties(parties: Parties): SequenceRule {
   return { identityOf: parties.of, countsLog: false, shareOf: (_, limit) => limit / 2 };
 }
 
 /**
- * Counts events, history and logged requests against the shares of their writers (docs/design.md#the-quota). These
+ * Counts events, revisions and logged requests against the shares of their writers (docs/design.md#the-quota). These
  * sequences can lose only their oldest part, so an identity above its share is slowed, and not refused.
  */
 export class SequenceShares {
@@ -119,10 +119,10 @@ export class SequenceShares {
     const { identityOf, countsLog } = this.#rule;
     const seconds = countsLog ? this.#append("log", identityOf(caller), requestBytes) : 0;
     const events = this.#source.events.appendedBytes - this.#eventBytes;
-    // Each change in the history has an event.
+    // Each change in the revision log has an event.
     if (events === 0) return seconds;
     const identity = identityOf(caller);
-    const history = this.#source.storedHistoryBytes() - this.#historyBytes;
+    const history = this.#source.storedRevisionBytes() - this.#historyBytes;
     this.#eventBytes += events;
     this.#historyBytes += history;
     return Math.max(

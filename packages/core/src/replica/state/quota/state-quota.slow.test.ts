@@ -19,7 +19,7 @@ import { AMPLE } from "./disk-reports.ts";
 
 const MIB = 1_048_576;
 const EPOCH = { number: 1, slotsBefore: 100 };
-const KEEP_HISTORY = encodeEtcdRequest({ type: "puts", puts: [] });
+const KEEP_REVISION_LOG = encodeEtcdRequest({ type: "puts", puts: [] });
 /** A client with a share can use the reserve, and so reaches the quota itself. */
 const NO_RESERVE = { shareBytes: 2 ** 30 };
 let timestamp = 0;
@@ -72,7 +72,7 @@ test("the store answers the state's size and limits, alike after a restart", () 
     return outcome.ok ? decodeEtcdResult(outcome.result).answer : outcome.code;
   };
   const stage = store({ quotaBytes: 10_000, ...NO_RESERVE });
-  for (const each of [KEEP_HISTORY, put("a", 9_000), put("a", 5_000), put("b", 20)]) run(stage, each);
+  for (const each of [KEEP_REVISION_LOG, put("a", 9_000), put("a", 5_000), put("b", 20)]) run(stage, each);
   const answer = sizeAt(stage);
   const storedBytes = expect.closeTo(28_400, -3);
   const countedBytes = expect.closeTo(5_200, -3);
@@ -82,10 +82,10 @@ test("the store answers the state's size and limits, alike after a restart", () 
   expect(sizeAt(store({ quotaBytes: 10_000 }, { after: stage }))).toEqual(answer);
 });
 
-test("a refused put leaves no entry, revision or event, and a delete makes room although the history keeps the value", () => {
+test("a refused put leaves no entry, revision or event, and a delete makes room although the revision log keeps the value", () => {
   const service = new KeyValue();
   const stage = store({ quotaBytes: 10_000, ...NO_RESERVE }, { service });
-  for (const each of [KEEP_HISTORY, put("a", 9_000)]) run(stage, each);
+  for (const each of [KEEP_REVISION_LOG, put("a", 9_000)]) run(stage, each);
   const contents = () => [
     stage.state.events.count,
     [...(service.state.entries?.entries() ?? [])].map(({ value }) => toHex(value)),
@@ -96,9 +96,9 @@ test("a refused put leaves no entry, revision or event, and a delete makes room 
   expect([run(stage, encodeDelete("a")), run(stage, put("b", 9_000))]).toEqual(["ok", "ok"]);
 });
 
-test("by default, overwrites never fill the quota, and the history takes half of the room that the data leave", () => {
+test("by default, overwrites never fill the quota, and the revision log takes half of the room that the data leave", () => {
   const stage = store({ quotaBytes: 105_000, ...NO_RESERVE });
-  run(stage, KEEP_HISTORY);
+  run(stage, KEEP_REVISION_LOG);
   for (let i = 0; i < 40; i += 1) expect(run(stage, put("a", 5_000))).toBe("ok");
   expect(statusOf(stage).bytes).toBeGreaterThan(49_000);
   expect(statusOf(stage).bytes).toBeLessThan(55_500);
@@ -106,17 +106,17 @@ test("by default, overwrites never fill the quota, and the history takes half of
   expect(statusOf(stage).bytes).toBeLessThan(105_000);
 });
 
-test("a history with a retention above the quota refuses overwrites until a compaction, and never a delete", () => {
+test("a revision log with a retention above the quota refuses overwrites until a compaction, and never a delete", () => {
   const stage = store({ quotaBytes: 12_000, historyBytesKept: MIB });
   const write = put("a", 5_000);
   const compact = encodeEtcdRequest({ type: "compact", revision: 4 });
-  const commands = [KEEP_HISTORY, write, write, write, encodeDelete("a"), write, compact, write, write];
+  const commands = [KEEP_REVISION_LOG, write, write, write, encodeDelete("a"), write, compact, write, write];
   expect(commands.map((each) => run(stage, each)).join(" ")).toBe("ok ok ok quota ok quota ok ok ok");
 });
 
-test("an idle cluster compacts a history to a lower retention in rounds, alike after a restart", () => {
+test("an idle cluster compacts a revision log to a lower retention in rounds, alike after a restart", () => {
   const old = store({});
-  run(old, KEEP_HISTORY);
+  run(old, KEEP_REVISION_LOG);
   for (let i = 0; i < 30; i += 1) run(old, put("a", 250_000));
   const stage = store({ historyBytesKept: MIB }, { after: old, epoch: EPOCH });
   expect(statusOf(stage).bytes).toBeGreaterThan(7_500_000);
@@ -141,7 +141,7 @@ test.each([1, 300])(
     expect(run(upgraded, put("a", 500))).toBe("ok");
     expect(statusOf(upgraded).bytes).toBe(500 * (count + 1));
     const stage = store({ quotaBytes: 10 }, { after: upgraded, epoch: EPOCH });
-    const commands = [put("b", 9), KEEP_HISTORY, put("a", 500), put("a", 400), encodeDelete("0")];
+    const commands = [put("b", 9), KEEP_REVISION_LOG, put("a", 500), put("a", 400), encodeDelete("0")];
     expect(commands.map((each) => run(stage, each))).toEqual(["quota", "ok", "ok", "ok", "ok"]);
   },
 );
@@ -172,7 +172,7 @@ test("full disks take an overwrite that adds an event, and a delete", () => {
   const stage = store({});
   run(stage, put("a", 500));
   stage.execute(report(stage, 0, 0), report(stage, 1, 0));
-  const commands = [put("a", 500), KEEP_HISTORY, put("a", 499), encodeDelete("a")];
+  const commands = [put("a", 500), KEEP_REVISION_LOG, put("a", 499), encodeDelete("a")];
   expect(commands.map((each) => run(stage, each))).toEqual(["ok", "ok", "ok", "ok"]);
 });
 

@@ -322,7 +322,7 @@ export class StateQuota implements DirectPart {
     return this.#refuse(reason);
   }
 
-  /** To be called after each entry. Frees a part of the events and the history beyond their retentions. */
+  /** To be called after each entry. Frees a part of the events and the revision log beyond their retentions. */
   trim(): void {
     this.sequences?.endEntry();
     this.#options.events.trim(this.account.limits.events);

@@ -2,13 +2,13 @@ import type { FaultModel } from "../../../kernel/fault-model.ts";
 import type { Digest } from "../../../kernel/ids.ts";
 import { plainLimitFor } from "../../../service/interface/plain-limit.ts";
 import type { Service } from "../../../service/interface/service.ts";
-import type { KeptHistory, ServiceTraits } from "../../../service/interface/service-traits.ts";
+import type { KeptRevisions, ServiceTraits } from "../../../service/interface/service-traits.ts";
 import type { Move } from "../../../state-tree/move.ts";
 import type { Entries, StateTree } from "../../../state-tree/state-tree.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { AttachmentTable } from "../attachments/attachment-table.ts";
 import type { ClientPolicy } from "../clients/client-policy.ts";
-import type { Shares } from "../retention/shares.ts";
+import type { StorageShares } from "../retention/storage-shares.ts";
 import { Part } from "../tree/tree-parts.ts";
 import { AMPLE, DiskReports } from "./disk-reports.ts";
 import type { Room } from "./reserve.ts";
@@ -23,7 +23,7 @@ export interface StateQuotaOptions extends AccountedParts {
   readonly hostKeys: readonly Digest[];
   readonly service: Service;
   readonly traits: ServiceTraits;
-  readonly shares: Shares;
+  readonly shares: StorageShares;
   readonly attachments: AttachmentTable;
   readonly clientPolicy: ClientPolicy;
 }
@@ -61,7 +61,7 @@ export class StateSizes {
     this.account = new StorageAccount(options, this, this.disks);
   }
 
-  /** The size of the service's state with its history, the idempotency keys, and the events. */
+  /** The size of the service's state with its revision log, the idempotency keys, and the events. */
   get storedBytes(): number {
     const { events } = this.#options;
     return (
@@ -96,15 +96,15 @@ export class StateSizes {
     return this.#options.attachments.totals.chargedBytes;
   }
 
-  /** A service without events has no history, which spares it the lookup. */
-  history(): KeptHistory | null {
+  /** A service without events has no revision log, which spares it the lookup. */
+  history(): KeptRevisions | null {
     const { events, traits } = this.#options;
     if (events.count === 0) return null;
-    return traits.historyIn?.(this.serviceEntries) ?? null;
+    return traits.revisionsIn?.(this.serviceEntries) ?? null;
   }
 
-  /** The history counts a few bytes more for each of its entries than the tree of feature level 10 does. */
-  dataBytes(history: KeptHistory | null): number {
+  /** The revision log counts a few bytes more for each of its entries than the tree of feature level 10 does. */
+  dataBytes(history: KeptRevisions | null): number {
     return Math.max(0, this.serviceBytes - (history?.storedBytes ?? 0));
   }
 
@@ -114,10 +114,10 @@ export class StateSizes {
     return events.count === 0 ? null : (traits.oldRecordsIn?.(this.serviceEntries) ?? null);
   }
 
-  countedBytes(withHistory: boolean): number {
+  countedBytes(withRevisions: boolean): number {
     const history = this.history();
     if (!history) return this.serviceBytes + this.attachedBytes;
-    return this.dataBytes(history) + (withHistory ? history.countedBytes : 0);
+    return this.dataBytes(history) + (withRevisions ? history.countedBytes : 0);
   }
 
   /** The quota, and the disks if they are reported. A cluster without a quota has no reserve on its disks either. */

@@ -23,7 +23,7 @@ const EPOCH = { number: 1, slotsBefore: 10_000 };
 const command = (body: Uint8Array) => encodeOperation(OperationKind.Command, body);
 const put = (key: string, bytes = 250_000) => command(encodePut(key, new Uint8Array(bytes)));
 const GET = encodeOperation(OperationKind.Query, encodeGet("a"));
-const KEEP_HISTORY = command(encodeEtcdRequest({ type: "puts", puts: [] }));
+const KEEP_REVISION_LOG = command(encodeEtcdRequest({ type: "puts", puts: [] }));
 let timestamp = 0;
 
 function keyed(round: number, keepSeconds = 60): Uint8Array {
@@ -89,7 +89,7 @@ test("the sessions of an identity with a small share keep few large replies", ()
 
 test("a store that events have filled takes writes on small disks, until its data fill them", () => {
   const old = store({});
-  call(old, KEEP_HISTORY);
+  call(old, KEEP_REVISION_LOG);
   repeat(60, () => call(old, put("a")));
   const stage = store({}, { after: old, epoch: EPOCH });
   const { totalBytes } = accountOf(stage);
@@ -110,7 +110,7 @@ test("a replica that restarts again and again drops the same bytes as one that d
   const roots = [false, true].map((restarts) => {
     timestamp = 0;
     let stage = onDisks(store(parameters), MIB);
-    call(stage, KEEP_HISTORY);
+    call(stage, KEEP_REVISION_LOG);
     for (let round = 0; round < 200; round += 1) {
       call(stage, round % 3 === 0 ? GET : put("a", 2 ** (round % 17)), `client ${round % 23}`);
       if (round % 7 > 0) continue;
@@ -124,11 +124,12 @@ test("a replica that restarts again and again drops the same bytes as one that d
   expect(roots[1]).toBe(roots[0]);
 });
 
-test("retentions of 0 empty the history and the writers' shares, and a watch learns what it has missed", () => {
+test("retentions of 0 empty the revision log and the writers' shares, and a watch learns what it has missed", () => {
   const first = store({ retention: { events: MIB } });
-  for (const each of [KEEP_HISTORY, put("secret", 100), command(encodeDelete("secret"))]) call(first, each);
+  for (const each of [KEEP_REVISION_LOG, put("secret", 100), command(encodeDelete("secret"))])
+    call(first, each);
   repeat(8, () => call(first, put("a"), "bob"));
-  expect([...(first.state.events.shares?.after(0) ?? [])]).toHaveLength(2);
+  expect([...(first.state.events.quotas?.after(0) ?? [])]).toHaveLength(2);
   const nothing = { historyBytesKept: 1, retention: { events: 0, compacted: 0 } };
   const emptied = store(nothing, { after: first, epoch: EPOCH });
   settle(emptied);

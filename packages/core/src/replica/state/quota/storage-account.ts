@@ -1,6 +1,6 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Parameters } from "../../../parameters.ts";
-import type { KeptHistory, Retention } from "../../../service/interface/service-traits.ts";
+import type { KeptRevisions, Retention } from "../../../service/interface/service-traits.ts";
 import type { ClientTable } from "../clients/client-table.ts";
 import type { EventLog } from "../events/event-log.ts";
 import type { KeyTable } from "../idempotency/key-table.ts";
@@ -45,9 +45,9 @@ export interface AccountedParts {
 }
 
 interface ServicePart {
-  /** The size of the service's state without this history. */
-  dataBytes(history: KeptHistory | null): number;
-  history(): KeptHistory | null;
+  /** The size of the service's state without this revision log. */
+  dataBytes(history: KeptRevisions | null): number;
+  history(): KeptRevisions | null;
 }
 
 /**
@@ -126,7 +126,7 @@ export class StorageAccount {
     const log = Math.min(RETENTION_LIMITS.logBytesMax, parameters.retention?.log ?? Number.POSITIVE_INFINITY);
     return {
       events,
-      storedHistoryBytes: () => this.#service.history()?.storedBytes ?? 0,
+      storedRevisionBytes: () => this.#service.history()?.storedBytes ?? 0,
       measure: () => {
         const { data, history, compacted } = this.#measure();
         const kept = this.limits;
@@ -148,13 +148,13 @@ export class StorageAccount {
     return { replyBytes: clients.replyBytesOf(identity), idempotencyBytes: keys.bytesOf(identity) };
   }
 
-  retentionOf(kept: KeptHistory): Retention {
+  retentionOf(kept: KeptRevisions): Retention {
     const { history, compacted } = this.limits;
     const dataBytes = this.#service.dataBytes(kept);
     return { bytesKept: this.#inQuota(history, dataBytes), compactedBytesKept: compacted };
   }
 
-  /** By default, the history takes at most half of the room that the data leave in the quota. */
+  /** By default, the revision log takes at most half of the room that the data leave in the quota. */
   #inQuota(historyBytes: number, dataBytes: number): number {
     const { historyBytesKept, quotaBytes } = this.#parts.parameters;
     if (historyBytesKept !== undefined || quotaBytes === undefined) return historyBytes;

@@ -2,7 +2,7 @@ import type { Digest, SequenceNumber } from "../../../kernel/ids.ts";
 import { isUser } from "../../../wire/clients/accounts.ts";
 import type { ReplyPlace } from "../../../wire/clients/reply-place.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
-import { Shares } from "./shares.ts";
+import { StorageShares } from "./storage-shares.ts";
 
 /** Maximum size of the results kept for one client: 1 MiB. The oldest replies are dropped first. */
 export const CLIENT_BYTES_MAX = 1_048_576;
@@ -66,12 +66,12 @@ interface Queue {
  */
 export class KeptReplies {
   readonly #bytesMax: number;
-  readonly #shares: Shares;
+  readonly #shares: StorageShares;
   #small = emptyQueue();
   #large = emptyQueue();
 
   /** `bytesMax` must be the same at every replica. */
-  constructor(bytesMax: number = KEPT_BYTES_MAX, shares: Shares = new Shares({})) {
+  constructor(bytesMax: number = KEPT_BYTES_MAX, shares: StorageShares = new StorageShares({})) {
     this.#bytesMax = bytesMax;
     this.#shares = shares;
   }

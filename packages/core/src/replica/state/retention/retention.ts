@@ -68,7 +68,7 @@ export function retainable(roomBytes: number): number {
 
 /**
  * Lowers the limits to disks of this capacity. Idempotency records come first, because they cannot be
- * dropped, except the `spareKeyBytes` among them. Replies get a quarter of the rest. Events and history get equal parts of what remains, and each
+ * dropped, except the `spareKeyBytes` among them. Replies get a quarter of the rest. Events and revisions get equal parts of what remains, and each
  * may use what the other does not.
  */
 export function fittedLimits(limits: Limits, usage: Usage, capacity: number, spareKeyBytes = 0): Limits {

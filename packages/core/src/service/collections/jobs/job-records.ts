@@ -32,7 +32,7 @@ export class JobRecords {
   unfinished: JobRecord[] = [];
   /** The number of the job that was started last. */
   last = 0;
-  debt = 0;
+  deficit = 0;
   readonly #changes: Changes;
 
   constructor(changes: Changes) {
@@ -42,7 +42,7 @@ export class JobRecords {
   load(): void {
     const { last = 0, debt = 0, unfinished = [] } = this.#read<JobList>(LIST_NAME) ?? {};
     this.last = last;
-    this.debt = debt;
+    this.deficit = debt;
     this.unfinished = unfinished.map((number) => this.#read(nameOf(number)) as JobRecord);
   }
 
@@ -76,8 +76,8 @@ export class JobRecords {
   }
 
   saveList(): void {
-    const { last, debt } = this;
-    const list: JobList = { last, debt, unfinished: this.unfinished.map(({ number }) => number) };
+    const { last, deficit } = this;
+    const list: JobList = { last, debt: deficit, unfinished: this.unfinished.map(({ number }) => number) };
     this.#changes.setRecord(LIST_NAME, stringify(list));
   }
 

@@ -1,5 +1,5 @@
-import { isWithinShare } from "../../../kernel/fair-share.ts";
 import { present } from "../../../kernel/invariant.ts";
+import { isWithinQuota } from "../../../kernel/quotas.ts";
 import type { ByteRange } from "../../../wire/byte-ranges.ts";
 import { accountOf } from "../../../wire/clients/user-id.ts";
 import type { IndexKey } from "../../interface/collection-types.ts";
@@ -38,7 +38,7 @@ export class JobTable implements StoredJobs {
   start({ name, given, caller, user, restoreMark }: NewJob, scope: JobScope): string {
     const { records } = this;
     const own = records.unfinished.filter((each) => accountOf(each.caller) === accountOf(caller)).length;
-    if (!isWithinShare(own + 1, records.unfinished.length + 1, JOB_LIMITS.unfinishedMax))
+    if (!isWithinQuota(own + 1, records.unfinished.length + 1, JOB_LIMITS.unfinishedMax))
       throw new Error(
         `startJob: too many jobs are unfinished, of which this caller's organisation or key has ${own}: wait, or cancel one`,
       );

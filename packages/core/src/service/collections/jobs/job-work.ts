@@ -18,10 +18,10 @@ export function jobWorkOf({ current, change }: JobAccess): JobWork {
     setPace: (number, pace) => void change((jobs) => jobs.setPace(number, pace)),
     stop: (number, failure) => void change((jobs) => jobs.stop(number, failure)),
     clear: (number) => change((jobs) => jobs.clear(number)),
-    debt: () => current()?.records.debt ?? 0,
-    setDebt(units) {
+    deficit: () => current()?.records.deficit ?? 0,
+    setDeficit(units) {
       change(({ records }) => {
-        records.debt = units;
+        records.deficit = units;
         records.saveList();
       });
     },

@@ -162,7 +162,7 @@ function roomOfTexts(fields: readonly unknown[]): number {
   return JSON_BYTES_MAX.character * characters > VALUE_BYTES_MAX ? 0 : 3 * characters;
 }
 
-/** Returns the offset behind the texts; -1 if one is not well-formed. */
+/** Returns the offset after the texts; -1 if one is not well-formed. */
 function writeTexts(fields: readonly unknown[], bytes: Uint8Array, start: number): number {
   const all = joinTexts(fields);
   if (all === null) return -1;

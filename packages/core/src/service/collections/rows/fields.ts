@@ -162,7 +162,7 @@ export function readFields({ bytes, start, end }: ByteRange, fields: unknown[]):
   return at;
 }
 
-/** Adds a field that is no text, and returns the offset behind it. */
+/** Adds a field that is no text, and returns the offset after it. */
 function readScalar(tag: number, bytes: Uint8Array, start: number, fields: unknown[]): number {
   if (tag < Tag.Double) {
     const end = start + (tag & 7);

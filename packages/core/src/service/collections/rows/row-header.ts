@@ -37,7 +37,7 @@ export function rowBytesMax({ amounts, keys, failure, body }: RowHeader): number
   return 1 + 4 * VARINT_BYTES_MAX + sizeOf(amounts) + sizeOf(keys) + sizeOf(failure) + sizeOf(body);
 }
 
-/** Returns the offset behind the row. */
+/** Returns the offset after the row. */
 export function writeRow(row: RowHeader, bytes: Uint8Array, start: number): number {
   const { generation, keys, failure, layout } = row;
   const flags =
@@ -108,7 +108,7 @@ function readTextRow(amounts: ByteRange, { bytes, start, end }: ByteRange): RowH
 /** The most bytes that {@link writeIndexKey} takes in addition to the key. */
 export const INDEX_KEY_OVERHEAD: number = 2 * VARINT_BYTES_MAX;
 
-/** Writes one of a header's keys, and returns the offset behind it. */
+/** Writes one of a header's keys, and returns the offset after it. */
 export function writeIndexKey(id: number, key: ByteRange, bytes: Uint8Array, at: number): number {
   return writeSized(key, bytes, writeVarint(id, bytes, at));
 }

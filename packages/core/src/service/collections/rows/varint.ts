@@ -3,7 +3,7 @@ import { DecodeError } from "../../../wire/reader.ts";
 
 export const VARINT_BYTES_MAX = 4;
 
-/** Returns the offset behind the number. */
+/** Returns the offset after the number. */
 export function writeVarint(value: number, bytes: Uint8Array, start: number): number {
   let at = start;
   let rest = value;

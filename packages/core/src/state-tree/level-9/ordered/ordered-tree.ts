@@ -29,7 +29,7 @@ export interface OrderedRoot {
 }
 
 /**
- * A copy-on-write Merkle B+ tree below one cell of the state tree's root. Its nodes are captured, sealed,
+ * A copy-on-write Merkle B+ tree below one cell of the state tree's root. Its nodes are captured, hashed,
  * cached, saved and transferred with the state tree's own. Its shape depends on the order of the writes, which
  * is the same at all replicas, and on neither captures nor the cache (docs/design.md#the-state-tree).
  */

@@ -18,7 +18,7 @@ const CLASSES_MAX = 6;
 const BOUNDS_MAX = 32;
 /** A scan that would stop at more of an ordinary text's positions saves nothing. */
 const SHARE_MAX = 0.15;
-const RARE_SHARE = 0.05;
+const RARE_FRACTION = 0.05;
 /** So many parts behind a repetition are tried for {@link requiredScanOf}. */
 const REQUIRED_MAX = 4;
 const SURROGATES = [0xd800, 0xe000];
@@ -137,7 +137,7 @@ function follow(
 
 /** Common classes make a scan slower, so it has them only where the classes before them are not rare enough. */
 function withoutCommonEnd(classes: CodePoints[]): CodePoints[] {
-  while (shareOfRow(classes.slice(-1)) > SHARE_MAX && shareOfRow(classes.slice(0, -1)) <= RARE_SHARE)
+  while (shareOfRow(classes.slice(-1)) > SHARE_MAX && shareOfRow(classes.slice(0, -1)) <= RARE_FRACTION)
     classes.pop();
   return classes;
 }

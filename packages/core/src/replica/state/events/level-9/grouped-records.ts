@@ -27,14 +27,14 @@ const LOG_HEADER: HeaderFormat = {
   },
 };
 
-/** A share needs only the sizes of its events. */
+/** A quota needs only the sizes of its events. */
 const SHARE_HEADER: HeaderFormat = {
   blank: new Uint8Array(10),
   write: ({ start, end, label }, out) => out.u48(label).u32(end - start),
   read: (input) => ({ label: input.u48(), start: 0, end: input.u32() }),
 };
 
-/** Events as level 9 stores them. The keys of the log's records have 7 bytes, and a share's follow its tag. */
+/** Events as level 9 stores them. The keys of the log's records have 7 bytes, and a quota's follow its tag. */
 export class GroupedRecords implements EventRecords {
   readonly #groups: RecordGroups;
   readonly #format: HeaderFormat;
