@@ -88,6 +88,7 @@ export async function openConnection(
       { ...transport, execute },
       {
         timing: client.timing,
+        line: client.line,
         timeoutMillis,
         epoch: () => (client.cluster.sealingKeys?.length ? (client.cluster.epoch ?? 0) : undefined),
         read: () => sealing.checks(true),

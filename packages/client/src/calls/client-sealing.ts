@@ -96,7 +96,7 @@ async function readSealing(
   timeoutMillis: number,
   signal?: AbortSignal,
 ): Promise<SealingAnswer> {
-  const { reader, timing, calls } = client;
+  const { reader, timing, line, calls } = client;
   if (calls.refusal !== undefined) throw calls.refusal();
   const accepts = (question: Uint8Array): boolean =>
     sameBytes(question, new Writer(4).u32(reader.cluster.epoch ?? 0).finish());
@@ -104,7 +104,7 @@ async function readSealing(
   const timer = new timing.Countdown(timeoutMillis, () =>
     late.abort(new DeadlineError("too few replicas answered in time", false)),
   );
-  const doubt = new timing.Countdown(DOUBT_MILLIS, () => {
+  const doubt = new line.Countdown(DOUBT_MILLIS, () => {
     holderOf(client, undefined, { deadlineMillis: timeoutMillis }).catch(() => {
       if (calls.refusal !== undefined) late.abort(calls.refusal());
     });

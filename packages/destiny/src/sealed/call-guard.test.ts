@@ -19,7 +19,8 @@ test("a live query is stale while an outage holds it back", async () => {
   const checks = Promise.withResolvers<ServiceChecks>();
   const subscribe = vi.fn();
   const guard = new CallGuard({ subscriptions: { subscribe } } as never, {
-    timing: { runningMillis: () => 0, Countdown } as never,
+    timing: REAL_TIMING,
+    line: { ...REAL_TIMING, Countdown },
     timeoutMillis: 30_000,
     epoch: () => 0,
     read: () => checks.promise,
@@ -47,6 +48,7 @@ test("a live query that cannot begin says so, and begins when the cause has pass
   });
   const guard = new CallGuard({ subscriptions: { subscribe } } as never, {
     timing: { ...REAL_TIMING, inBackground },
+    line: REAL_TIMING,
     timeoutMillis: 30_000,
     epoch: () => undefined,
     read: () => expect.unreachable(),

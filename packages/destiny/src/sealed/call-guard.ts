@@ -14,6 +14,8 @@ type LiveQueries = NonNullable<Transport["subscriptions"]>;
 
 interface Settings {
   readonly timing: ConstructorParameters<typeof HeldCalls>[0];
+  /** The clock that stands while bytes arrive. */
+  readonly line: Settings["timing"];
   readonly timeoutMillis: number;
   /** The newest epoch that the client knows; undefined if nobody can seal in it. */
   epoch(): number | undefined;
@@ -54,12 +56,12 @@ export class CallGuard {
    * cannot begin for another reason says so, and tries again.
    */
   readonly subscribe: LiveQueries["subscribe"] = (operations, subscriber) => {
-    const { timing, timeoutMillis } = this.#settings;
+    const { timing, line, timeoutMillis } = this.#settings;
     let stop: (() => void) | undefined;
     let isEnded = false;
     let isStale = false;
     let pauseMillis: number = PAUSE_MILLIS.first;
-    const late = new timing.Countdown(STALE_MILLIS, () => {
+    const late = new line.Countdown(STALE_MILLIS, () => {
       isStale = true;
       subscriber.onStale?.(true);
     });

@@ -176,7 +176,13 @@ function connectionTo(read: () => Promise<ServiceChecks>, isGuarded = true): Con
     sealing: { checks: read } as never,
     close: async () => undefined,
   };
-  const guard = new CallGuard(transport, { timing: STILL, timeoutMillis: 9_000, epoch: () => 0, read });
+  const guard = new CallGuard(transport, {
+    timing: STILL,
+    line: STILL,
+    timeoutMillis: 9_000,
+    epoch: () => 0,
+    read,
+  });
   return new Connection(
     isGuarded ? { ...transport, execute: guard.execute, subscriptions: guard } : transport,
   );
