@@ -21,7 +21,7 @@ test("three organisations found the ledger for listed clients, and their adminis
   const at = (name: string): string => join(admin.folder, name);
   const done = (...args: string[]): Promise<string> => admin.destiny(...args).end();
   const page = new ManualPage("reference/signers.md", hosts);
-  await page.run("Draw the keys");
+  await page.run("Generate the keys");
   const id = readFileSync(at("client-0.id"), "utf8").trim();
   writeFileSync(at("ledger.ts"), LEDGER);
   writeFileSync(at("balances.json"), JSON.stringify({ [id]: 100 }));
@@ -89,7 +89,7 @@ test("a fifth organisation joins, and a founder leaves", { timeout: 1_800_000 },
 
 async function found(page: FoundingPage): Promise<FoundingPage> {
   await page.prepare();
-  await page.run("Draw the keys");
+  await page.run("Generate the keys");
   await page.assemble("Assemble the genesis");
   await page.run("Install the replica");
   await page.run("Use the cluster");

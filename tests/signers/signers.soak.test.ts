@@ -95,7 +95,7 @@ describe.runIf(process.getuid?.() === 0)("a cluster of three organisations", { t
 
   test("is founded by the manual's commands, and no machine has a secret of another", async () => {
     const page = new ManualPage("reference/signers.md", hosts);
-    for (const title of ["Draw the keys", "Assemble the genesis", "Check, accept and start"])
+    for (const title of ["Generate the keys", "Assemble the genesis", "Check, accept and start"])
       await page.run(title, forTheStore);
     const machines = ALL.flatMap((i) => [hosts.db(i), hosts.signer(i), hosts.named(`admin${i}`)]);
     for (const owner of machines) {

@@ -2,16 +2,16 @@ import { TokenBucket } from "@destiny/core/kernel/token-bucket";
 import { millisAtLeastRate } from "@destiny/core/wire/clients/least-rate";
 import { REAL_TIMING, type Timing } from "@destiny/system/time/running-time";
 
-/** In any period, the clock stands for at most `millis` and `share` of the period. */
+/** In any period, the clock stands for at most `millis` and `fraction` of the period. */
 interface Bound {
   readonly millis: number;
-  readonly share: number;
+  readonly fraction: number;
 }
 
 /** The clock stands for two minutes at a stretch, and then runs at a quarter of its speed. */
-const BOUND: Bound = { millis: 30_000, share: 0.75 };
+const BOUND: Bound = { millis: 30_000, fraction: 0.75 };
 /** Whole frames may be a steady stream on a fast link, so they stop the clock for ten seconds, and then slow it by a fifth. */
-const WHOLE_FRAMES_BOUND: Bound = { millis: 8_000, share: 0.2 };
+const WHOLE_FRAMES_BOUND: Bound = { millis: 8_000, fraction: 0.2 };
 /** The longest stand after the last bytes. Within a frame, it covers a TLS record of 16 KiB at the least rate. */
 const AHEAD_MILLIS = { withinFrame: 2_500, afterFrame: 250 } as const;
 /** A countdown that the clock has kept from ending looks again no sooner. */
@@ -21,7 +21,7 @@ type Timer = ReturnType<Timing["inBackground"]>;
 
 /** The longest real time that a wait of `millis` on a {@link Line} can take. */
 export function longestWaitMillis(millis: number): number {
-  return (millis + BOUND.millis) / (1 - BOUND.share);
+  return (millis + BOUND.millis) / (1 - BOUND.fraction);
 }
 
 /**
@@ -126,19 +126,19 @@ export class Line implements Timing {
 
 /** The time that is left within a {@link Bound}. */
 class Reserve {
-  readonly #share: number;
+  readonly #fraction: number;
   readonly #millis: TokenBucket;
 
   constructor(bound: Bound) {
-    this.#share = bound.share;
+    this.#fraction = bound.fraction;
     this.#millis = new TokenBucket(bound.millis);
   }
 
   /** Returns how much it grants of the time that is wanted at the beginning of a period. */
   take(wanted: number, period: number): number {
-    const granted = Math.min(wanted, this.#millis.tokens + this.#share * wanted);
+    const granted = Math.min(wanted, this.#millis.tokens + this.#fraction * wanted);
     this.#millis.spend(granted);
-    this.#millis.refill(this.#share * period);
+    this.#millis.refill(this.#fraction * period);
     return granted;
   }
 }

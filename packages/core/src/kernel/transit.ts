@@ -16,14 +16,14 @@ const SLOWER_FACTOR = 3;
 const SLOWER_MICROS = 250_000;
 /** An agreement waits for busy processors this many more times than a round trip: to verify, to sign and to sync. */
 const LOAD_DELAYS = 4;
-/** Links are long from this round trip on. Processors have spare time while load causes at most this share of it. */
+/** Links are long from this round trip on. Processors have spare time while load causes at most this fraction of it. */
 const LONG_LINKS = { micros: 20_000, loadShare: 1 / 8 };
 /**
  * A link's best rate fades over about this time, so a network that has become slower is judged by its new
  * rates.
  */
 const PEAK_MICROS: Micros = 300_000_000;
-/** A leader must send at this share of the best rates that links have shown. */
+/** A leader must send at this fraction of the best rates that links have shown. */
 const PEAK_FRACTION_MIN = 1 / 8;
 /** The bytes of a slot with the largest request. */
 export const SLOT_BYTES = 1_048_576;
@@ -218,7 +218,7 @@ export class Transit {
 
   /**
    * Whether a leader, which has decided nothing for `stalled`, is far slower than f + 1 links or its own link
-   * have been. It either sends below a share of that rate, or has had the time for a large slot at that
+   * have been. It either sends below a fraction of that rate, or has had the time for a large slot at that
    * share. On a crowded link the delay may be this replica's.
    */
   isTrickling(leader: ReplicaId, stalled: Micros): boolean {

@@ -231,7 +231,7 @@ export class Leases {
     return this.#attachedKeys.list(members, count).map(({ key }) => key.slice(ID_BYTES));
   }
 
-  /** Changes the counts of an owner and its organisation. Returns the number that must be within a share. */
+  /** Changes the counts of an owner and its organisation. Returns the number that must be within a quota. */
   #addToOwner(owner: Digest, addend: number): number {
     const own = this.#addToCounter(fromDigest(owner), addend);
     if (!isUser(owner)) return own;

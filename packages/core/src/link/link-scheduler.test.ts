@@ -36,7 +36,7 @@ class Uplink {
     return to;
   }
 
-  /** Returns each name's share of the uplink's rate, and the mean time for which a vote would have waited. */
+  /** Returns each name's fraction of the uplink's rate, and the mean time for which a vote would have waited. */
   run(seconds: number): { shares: Record<string, number>; voteMillis: number } {
     const result = { shares: {}, voteMillis: 0 };
     for (let step = 0; step < seconds * 1_000; step += 1) {

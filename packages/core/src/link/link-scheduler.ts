@@ -191,7 +191,7 @@ export class LinkScheduler<Item> {
   /** The messages that were dropped because they were stale or the queue was full. */
   droppedCount = 0;
   /**
-   * Whether background traffic waits for its share. No acknowledgement may follow, so the driver calls `next`
+   * Whether background traffic waits for its quota. No acknowledgement may follow, so the driver calls `next`
    * again soon.
    */
   isHeldBack = false;

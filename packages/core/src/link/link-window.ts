@@ -31,7 +31,7 @@ class StartUp {
   }
 }
 
-/** Sent bytes may wait for this share of the rest of the round trip, beyond the link's target. */
+/** Sent bytes may wait for this fraction of the rest of the round trip, beyond the link's target. */
 const ROUND_TRIP_FRACTION = 0.25;
 const CHUNK_BYTES_MAX = 1_048_576;
 /**
@@ -87,8 +87,8 @@ export class LinkWindow {
 
   get bytes(): number {
     if (this.#bytes !== null) return this.#bytes;
-    const share = Math.min(1, FIRST_WINDOW.links / this.#host.linkCount);
-    return Math.max(UNDER_WAY_MIN * this.chunkBytesMin, share * share * FIRST_WINDOW.bytes);
+    const fraction = Math.min(1, FIRST_WINDOW.links / this.#host.linkCount);
+    return Math.max(UNDER_WAY_MIN * this.chunkBytesMin, fraction * fraction * FIRST_WINDOW.bytes);
   }
 
   get chunkBytesMin(): number {

@@ -4,7 +4,7 @@ import type { LinkWindow } from "./link-window.ts";
 
 /** The time for which the windows of all links together may occupy the uplink, beyond their round trips. */
 const LONG_QUEUE_MICROS: Micros = QUEUE_MICROS.coordinator + QUEUE_MICROS.link;
-/** The share of the uplink's best rate that is kept in each period. */
+/** The fraction of the uplink's best rate that is kept in each period. */
 const FADING = 0.99;
 
 interface Links {

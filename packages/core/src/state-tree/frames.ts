@@ -14,7 +14,7 @@ export interface Framed {
 
 /** All slabs have this size, so that frames of one size can take over the slabs that another size has left. */
 const SLAB_BYTES = 65_536;
-/** Free frames, and free slabs, are each kept up to this share of those in use, so that a steady load moves nothing. */
+/** Free frames, and free slabs, are each kept up to this fraction of those in use, so that a steady load moves nothing. */
 export const FREE_FRACTION: number = 1 / 16;
 /** A small state keeps this many free slabs beside that share. */
 const FREE_SLABS = 16;
@@ -40,7 +40,7 @@ export class Slabs {
     return this.#free.pop() ?? new Uint8Array(SLAB_BYTES);
   }
 
-  /** Free slabs beyond their share are discarded. */
+  /** Free slabs beyond their fraction are discarded. */
   giveBack(slab: Uint8Array): void {
     this.#usedCount -= 1;
     this.#free.push(slab);

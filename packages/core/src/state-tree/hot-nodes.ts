@@ -11,7 +11,7 @@ export const HOT_BYTES_MAX = 100_663_296;
 /** Unsaved pages take up to 64 MiB beside the cache, and beyond that the room of cached nodes. */
 const UNSAVED_BYTES_BESIDE = 67_108_864;
 /**
- * The share of the cache that changed pages may take. They serve reads like cached pages, and each further change of
+ * The fraction of the cache that changed pages may take. They serve reads like cached pages, and each further change of
  * such a page spares a write.
  */
 const CHANGED_FRACTION = 1 / 2;

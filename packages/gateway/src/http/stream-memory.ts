@@ -6,7 +6,7 @@ export const UNCOUNTED_BYTES = 16_384;
 const WAIT_MILLIS = 30_000;
 
 /**
- * Shares the memory for events that clients have not read yet. A stream without room waits, because the
+ * Divides the memory for events that clients have not read yet. A stream without room waits, because the
  * cluster keeps its events.
  */
 export class StreamMemory extends AddressQuotas {

@@ -7,7 +7,7 @@ import { cgroupLimitBytes } from "./cgroup-limit.ts";
 const MEBIBYTE = 1_048_576;
 /** A replica with at most this much memory has the smallest cache. */
 const SMALL_MACHINE_BYTES = 2_048 * MEBIBYTE;
-/** The cache's share of further memory. The system needs the rest to cache the state's file. */
+/** The cache's fraction of further memory. The system needs the rest to cache the state's file. */
 const CACHE_FRACTION = 1 / 4;
 /** Branches are objects in V8's heap, and can fill most of the cache in a very large state. */
 const HEAP_FRACTION_MAX = 1 / 3;

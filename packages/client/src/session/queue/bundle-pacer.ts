@@ -8,7 +8,7 @@ import type { SendWindow } from "../requests/send-window.ts";
  */
 export const HOLD_MILLIS = 20;
 /**
- * With this many requests in flight, an operation waits for this share of the time of a reply. A steady load
+ * With this many requests in flight, an operation waits for this fraction of the time of a reply. A steady load
  * would otherwise fill the pipeline long before the first reply of a distant cluster, and then stand still.
  */
 const LONG_HOLD = { inFlightMin: 4, share: 1 / 9, millisMax: 100 };
@@ -19,7 +19,7 @@ const GATHER_MILLIS = 5;
 /** Longest time for which a request waits for the next operations of callers in other processes. */
 const RETURN_MILLIS = 2;
 /**
- * Callers are awaited after a bundle of this many operations or bytes, until this share of its bytes has
+ * Callers are awaited after a bundle of this many operations or bytes, until this fraction of its bytes has
  * come.
  */
 const RETURN = { operationsMin: 8, bytesMin: 4_096, share: 0.9 };

@@ -101,7 +101,7 @@ test("after a restore, a chosen id is unusable until its lease has run out", () 
   expect(ask(store, about(7, "keepAlive"))).toMatchObject({ type: "lease" });
 });
 
-test("an identity at its share of leases leaves room for another, and a revocation frees its scheduled check", () => {
+test("an identity at its quota of leases leaves room for another, and a revocation frees its scheduled check", () => {
   lowerLimits({ perClientMax: 4, pageMax: 3 });
   const store = new StoreInMemory();
   for (const caller of [ANN, ANN, ANN, ANN]) ask(store, GRANT, caller);

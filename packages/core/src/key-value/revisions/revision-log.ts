@@ -65,7 +65,7 @@ export class RevisionLog {
     return [...this.#ended, ...this.#pending];
   }
 
-  /** The size of the revision log that is not compacted, with its share of the index. */
+  /** The size of the revision log that is not compacted, with its part of the index. */
   get countedBytes(): number {
     const { bytes, compactedBytes } = this.#marks;
     return bytes === 0 ? 0 : Math.floor(this.chunks.storedBytes * ((bytes - compactedBytes) / bytes));

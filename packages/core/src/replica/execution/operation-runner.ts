@@ -164,7 +164,7 @@ export class OperationRunner {
   }
 
   /**
-   * Runs one operation. Returns null if the operation must wait for the agreed time or for steps; nothing
+   * Runs one operation. Returns null if the operation must wait for the agreed time or for background steps; nothing
    * has changed then.
    */
   runOne(operation: Uint8Array, occasion: Occasion, index: number, isBundled = false): Outcome | null {

@@ -9,7 +9,7 @@ export type FailureKind = (typeof FAILURE_KINDS)[number];
 
 /** These limits decide results, so a change needs a feature level. */
 export const FAILURE_LIMITS = {
-  /** One account's failures of one kind. Those of scheduled commands stay in its share of the schedule instead. */
+  /** One account's failures of one kind. Those of scheduled commands stay in its quota of the schedule instead. */
   countMax: 250_000,
   /** The size of their commands: 128 MiB. */
   bytesMax: 134_217_728,

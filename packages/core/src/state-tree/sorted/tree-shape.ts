@@ -7,7 +7,7 @@ import { CHILDREN_MAX, SortedBranch } from "./sorted-branch.ts";
 import { SortedPage } from "./sorted-page.ts";
 import { Span } from "./span.ts";
 
-/** Neighbours are joined if together they fill at most this share of a node, so that they are not split again soon. */
+/** Neighbours are joined if together they fill at most this fraction of a node, so that they are not split again soon. */
 const JOINED_FRACTION = 0.75;
 /** A branch that has lost a child and has fewer than these looks for a neighbour to join. */
 const CHILDREN_FEW = 8;

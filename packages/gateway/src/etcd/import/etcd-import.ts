@@ -32,7 +32,7 @@ interface ImportOptions {
   readonly replaces: boolean;
   /** Whether leases above the store's limit are shortened. Otherwise they stop the import. */
   readonly shortensLeases?: boolean | undefined;
-  /** The quota of the importing client, if it has one. */
+  /** The storage share of the importing client, if it has one. */
   readonly shareBytes?: number | undefined;
   readonly signal: AbortSignal;
 }

@@ -15,7 +15,7 @@ export class SourceSurvey {
   readonly leases: Map<string, { readonly id: Int64; keys: number; keyBytes: number }> = new Map();
   keys = 0;
   keysWithoutLease = 0;
-  /** What the keys will take of their owner's quota. */
+  /** What the keys will take of their owner's storage share. */
   ownedBytes = 0;
   /** The least that the keys will take of the quota. */
   storedBytes = 0;

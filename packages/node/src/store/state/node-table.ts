@@ -358,7 +358,7 @@ export class NodeTable implements NodeStore {
   }
 
   /**
-   * Pauses for as long as the last piece took (up to a limit), so that the log's syncs get their share of the
+   * Pauses for as long as the last piece took (up to a limit), so that the log's syncs get their part of the
    * disk. There is no pause while closing or while nodes have priority.
    */
   #pauseAfterPiece(millis: number): void {

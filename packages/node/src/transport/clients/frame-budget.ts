@@ -24,7 +24,7 @@ export class FrameBudget {
    */
   readonly #waiting = new Map<Reader, Reservation>();
   readonly #reserved = new Counts<string>();
-  /** Whether a frame within its share waits for room. No later frame passes it. */
+  /** Whether a frame within its quota waits for room. No later frame passes it. */
   #isFull = false;
 
   constructor(bytesMax: number) {

@@ -178,7 +178,7 @@ export interface ClientServerOptions extends Pick<ClientPortOptions, "certPem" |
   /** Whether the genesis lets the client submit. */
   readonly admits: (client: Digest) => boolean;
   readonly users?: UserRegistrar | undefined;
-  /** Whether anybody can generate a key that is admitted. Shares then belong to addresses instead of keys. */
+  /** Whether anybody can generate a key that is admitted. Quotas then belong to addresses instead of keys. */
   readonly admitsAnyone?: boolean;
   /** The user of a certified key, or else the key. An organisation's users have one share together. */
   readonly callerOf?: (key: Digest) => Digest;

@@ -5,9 +5,9 @@ import type { Outcome } from "@destiny/core/wire/clients/reply";
 export const STATISTICS_LIMITS = {
   /** Further functions are counted together. */
   functions: 500,
-  /** The share of the limit of work from which operators are warned: the work can no longer double. */
+  /** The fraction of the limit of work from which operators are warned: the work can no longer double. */
   warnedShare: 0.5,
-  /** A share is recent for one to two such periods. */
+  /** A fraction is recent for one to two such periods. */
   periodMillis: 3_600_000,
 } as const;
 
@@ -23,11 +23,11 @@ export interface FunctionTotals {
   millisMax: number;
   rowsRead: number;
   rowsReadMax: number;
-  /** The largest share of the limit of work that a call has used. Undefined without a limit. */
+  /** The largest fraction of the limit of work that a call has used. Undefined without a limit. */
   workShareMax: number | undefined;
 }
 
-/** The largest share of its limit of work that a recent call of a function has used. */
+/** The largest fraction of its limit of work that a recent call of a function has used. */
 export interface RecentShare {
   readonly name: string;
   readonly share: number;
@@ -35,7 +35,7 @@ export interface RecentShare {
 
 interface Counted {
   readonly totals: FunctionTotals;
-  /** The largest shares of this period and of the one before. */
+  /** The largest fractions of this period and of the one before. */
   share: number;
   shareBefore: number;
 }
@@ -112,7 +112,7 @@ export class FunctionStatistics {
   }
 }
 
-/** Whether operators are warned of a call with this share of its limit of work. */
+/** Whether operators are warned of a call with this fraction of its limit of work. */
 export function isNearLimit(share: number): boolean {
   return share >= STATISTICS_LIMITS.warnedShare;
 }

@@ -35,7 +35,7 @@ export interface StateRead {
   /** Null for a linearizable read. For a local read, the position that must be visible, or `START`. */
   readonly localAfter: OrderPosition | null;
   readonly deadlineMillis: number;
-  /** Where a local read comes from. Each address has a share of the places for waiting reads. */
+  /** Where a local read comes from. Each address has a quota of the places for waiting reads. */
   readonly address?: string | undefined;
   readonly observer?: StateQuery["observer"];
   /** Called once. */

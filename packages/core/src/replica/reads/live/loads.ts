@@ -10,11 +10,11 @@ export class Loads {
   /** For each account, the number of its callers that have a load. */
   readonly #callers = new Counts<Digest>();
   /** The part of the loads that is work already done. */
-  readonly #debts = new Map<Digest, number>();
+  readonly #deficits = new Map<Digest, number>();
 
   /** Whether a tick would change nothing. */
   get isIdle(): boolean {
-    return this.#debts.size === 0;
+    return this.#deficits.size === 0;
   }
 
   /** Counts work that waits. A negative number takes it back. */
@@ -29,19 +29,19 @@ export class Loads {
   /** Counts work that was done. */
   spend(caller: Digest, units: number): void {
     this.add(caller, units);
-    this.#debts.set(caller, (this.#debts.get(caller) ?? 0) + units);
+    this.#deficits.set(caller, (this.#deficits.get(caller) ?? 0) + units);
   }
 
-  /** Divides the budget of one tick equally among the debts. What a small debt leaves goes to the others. */
+  /** Divides the budget of one tick equally among the deficits. What a small deficit leaves goes to the others. */
   tick(): void {
     let budget: number = LIVE_LIMITS.unitsPerTick;
-    const debts = [...this.#debts].sort((a, b) => a[1] - b[1]);
-    for (const [index, [caller, debt]] of debts.entries()) {
-      const paid = Math.min(debt, Math.floor(budget / (debts.length - index)));
-      budget -= paid;
-      this.add(caller, -paid);
-      if (paid === debt) this.#debts.delete(caller);
-      else this.#debts.set(caller, debt - paid);
+    const deficits = [...this.#deficits].sort((a, b) => a[1] - b[1]);
+    for (const [index, [caller, deficit]] of deficits.entries()) {
+      const refilled = Math.min(deficit, Math.floor(budget / (deficits.length - index)));
+      budget -= refilled;
+      this.add(caller, -refilled);
+      if (refilled === deficit) this.#deficits.delete(caller);
+      else this.#deficits.set(caller, deficit - refilled);
     }
   }
 

@@ -124,7 +124,7 @@ test("a replica that restarts again and again drops the same bytes as one that d
   expect(roots[1]).toBe(roots[0]);
 });
 
-test("retentions of 0 empty the revision log and the writers' shares, and a watch learns what it has missed", () => {
+test("retentions of 0 empty the revision log and the writers' quotas, and a watch learns what it has missed", () => {
   const first = store({ retention: { events: MIB } });
   for (const each of [KEEP_REVISION_LOG, put("secret", 100), command(encodeDelete("secret"))])
     call(first, each);

@@ -26,7 +26,7 @@ export const RETENTION_LIMITS = {
   checkpointBytesMax: 16_777_216,
 } as const;
 
-/** The log stores an eighth more than its retention, and the writers' shares up to a quarter. */
+/** The log stores an eighth more than its retention, and the writers' quotas up to a quarter. */
 const STORED_PER_EVENT_BYTE = 1.375;
 
 /** The most bytes of each kind that the replicated state keeps beside the data. */

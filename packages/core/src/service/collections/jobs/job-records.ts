@@ -20,6 +20,7 @@ type Progress = Pick<JobRecord, keyof JobProgress>;
 
 interface JobList {
   last: number;
+  /** The deficit of the jobs' token bucket, under its stored name. */
   debt: number;
   readonly unfinished: readonly number[];
 }
