@@ -96,6 +96,10 @@ function bed(
     return rounds;
   };
   const apply = (...call: [string, unknown]): void => void service.apply(encodeJson(call as never));
+  const change = (...call: [string, unknown]): number => {
+    apply(...call);
+    return answer();
+  };
   const states: ListState[] = [];
   const stale: boolean[] = [];
   apply("put", [keys, "x"]);
@@ -106,9 +110,14 @@ function bed(
   });
   answer();
   return {
-    ...{ list, open, source, states, stale, answer, close },
-    put: (changed: number[], text: string | null = "x") => (apply("put", [changed, text]), answer()),
-    flag: (flag: string, value: boolean) => (apply("flag", [flag, value]), answer()),
+    open,
+    source,
+    states,
+    stale,
+    answer,
+    close,
+    put: (changed: number[], text: string | null = "x") => change("put", [changed, text]),
+    flag: (flag: string, value: boolean) => change("flag", [flag, value]),
     loadMore: () => Promise.all([list.loadMore(), answer()]),
     pages: () => [...open.values()].at(-1)?.length,
     shown: () => summaryOf(states.at(-1) as ListState),

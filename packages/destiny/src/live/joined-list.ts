@@ -86,10 +86,7 @@ export class JoinedList {
     const next = (outcomes: readonly Outcome[]): void => {
       if (this.#newest !== own) return;
       this.#endReplaced();
-      const pages = outcomes.map((outcome, at) => this.#pageOf(outcome, ranges[at] as PageRange));
-      const state = plan.review(pages);
-      if (state !== undefined && "error" in state) this.failedOperation = operations[pages.indexOf(state)];
-      if (state !== undefined) this.#show("error" in state ? state : { ...state, isLoadingMore: false });
+      this.#review(plan, operations, outcomes);
       if (isFirst) this.#tellStale(false);
       isFirst = false;
       if (plan.ranges !== ranges && this.#newest === own) this.#open(plan);
@@ -109,6 +106,16 @@ export class JoinedList {
     }
     if (this.#closeReplaced === undefined) this.#closeReplaced = earlier?.close;
     else earlier?.close?.();
+  }
+
+  /** Shows the list or its failure, unless the outcomes only lead to other ranges. */
+  #review(plan: PageRanges, operations: readonly Uint8Array[], outcomes: readonly Outcome[]): void {
+    const pages = outcomes.map((outcome, at) => this.#pageOf(outcome, plan.ranges[at] as PageRange));
+    const state = plan.review(pages);
+    if (state === undefined) return;
+    if ("entries" in state) return this.#show({ ...state, isLoadingMore: false });
+    this.failedOperation = operations[pages.indexOf(state)];
+    this.#show(state);
   }
 
   /** Shortens a list whose operations do not fit into one live query. */

@@ -1,6 +1,6 @@
 import { OperationFailedError } from "@destiny/client/calls/operation-result";
-import { LiveStream } from "@destiny/client/live/live-stream";
 import type { Subscriber } from "@destiny/client/live/audience";
+import { LiveStream } from "@destiny/client/live/live-stream";
 import { checkOptionNames } from "@destiny/core/kernel/options";
 import { errorText } from "@destiny/core/kernel/thrown";
 import { badArgument, DestinyError, toErrorAfterReply } from "../errors.ts";

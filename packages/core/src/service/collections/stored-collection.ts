@@ -9,7 +9,7 @@ import type { Changes } from "./changes.ts";
 import type { EntryAccess } from "./entry-access.ts";
 import { causeOf, duplicateKey } from "./errors.ts";
 import { encodeBeginning } from "./index-key.ts";
-import { checkKeyCursors, type ErrorOf } from "./page-cursor.ts";
+import { CURSOR_NAMES, type CursorName, checkKeyCursors, type ErrorOf } from "./page-cursor.ts";
 import { boundsOf, checkRange, limited, pageOf, type Span, spanOf } from "./ranges.ts";
 import { StoredIndex, sumOf, totalOf } from "./stored-index.ts";
 import type { Table } from "./table.ts";
@@ -126,13 +126,16 @@ export class StoredCollection {
       throw new Error(`a range of ${name}: a number has no prefix, so give from and to`);
     for (const bound of ["prefix", "from", "to"] as const)
       if (range[bound] !== undefined) stored[bound] = storedKey(name, type, range[bound], type !== "number");
-    if (range.after !== undefined && range.after !== null)
-      stored["after"] = storedKey(name, type, range.after);
-    if (range.until !== undefined && range.until !== null && "until" in this.#table.rangeNames.range)
-      stored["until"] = storedKey(name, type, range.until);
+    for (const cursor of this.#cursorsIn(range)) stored[cursor] = storedKey(name, type, range[cursor]);
     if (range.startsWith !== undefined && type !== "number" && "startsWith" in this.#table.rangeNames.range)
       Object.assign(stored, { prefix: this.#beginningOf(range, type), startsWith: undefined });
     return stored;
+  }
+
+  /** A name that the feature level lacks is refused later, with the other options. */
+  #cursorsIn(range: Range<IndexKey>): CursorName[] {
+    const known = this.#table.rangeNames.range;
+    return CURSOR_NAMES.filter((name) => name in known && range[name] !== undefined && range[name] !== null);
   }
 
   #beginningOf({ prefix, startsWith }: Range<IndexKey>, type: KeyType): string {
