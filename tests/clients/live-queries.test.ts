@@ -10,6 +10,7 @@ import { openBrowser } from "../support/browsers/browser.ts";
 import { serveSite } from "../support/browsers/site.ts";
 import { startGateway, untilReady } from "../support/clusters/gateway-process.ts";
 import { destiny } from "../support/command.ts";
+import { LAST_RELEASE, releasedBuild } from "../support/releases/released-builds.ts";
 import scores from "../support/services/scores-service.ts";
 
 const BROWSER = new URL("../../packages/destiny/dist/browser.js", import.meta.url).href;
@@ -79,7 +80,7 @@ test.each([
   { team: "Node", open: (name: string) => connect(cluster.directory, { key: cluster.keyFile(name) }) },
   { team: "bundle", open: inBrowser },
 ])(
-  "$team: an update for many watchers takes one run and no read, and operators see that",
+  "$team: many watchers need no read, an update takes one run, and operators see that",
   async ({ team, open }) => {
     // Each of five clients watches at two of at most four replicas, so some replica has three watchers.
     const connections = await Promise.all([1, 2, 3, 4, 5].map((number) => open(`watcher-${number}`)));
@@ -103,14 +104,11 @@ test.each([
       points += 1;
       await expect.poll(() => shown, { ...PATIENCE, interval: 5 }).toEqual(connections.map(() => points));
     };
-    // After this update, every feed has begun to push.
     await update();
 
     const before = await reportsOf("points");
-    const reads = await countReads();
-    expect(reads).toBeGreaterThan(readsAtStart);
     for (let count = 0; count < 3; count += 1) await update();
-    expect(await countReads()).toBe(reads);
+    expect(await countReads()).toBe(readsAtStart);
     // A read with a slot would be a run at every replica.
     expect(await reportsOf("points")).toEqual(
       before.map(({ watchers, runs }) => ({
@@ -137,6 +135,55 @@ test.each([
     await expect.poll(() => Promise.all(["points", "own"].map(reportsOf)), PATIENCE).toEqual([[], []]);
   },
 );
+
+test.each([
+  { team: "caught up in Node", open: () => connect(cluster.directory) },
+  { team: "caught up in a page", open: () => inBrowser() },
+])("$team: a live query shows each of 30 commands", async ({ team, open }) => {
+  const db = await open();
+  onTestFinished(() => db.close());
+  const { subscribe, getSnapshot } = db.live(scores).points(team);
+  subscribe(() => undefined);
+  await db.catchUp();
+  for (let points = 0; points < 30; points += 1) {
+    expect(getSnapshot().value).toBe(points);
+    await scores(db).score(team);
+    await db.catchUp();
+  }
+  await expect(db.catchUp({ signal: AbortSignal.abort("given up") })).rejects.toBe("given up");
+  await expect(db.catchUp({ timeoutMillis: -1 })).rejects.toMatchObject({ code: "BAD_ARGUMENT" });
+  const waiting = expect(db.catchUp()).rejects.toMatchObject({ code: "CLOSED" });
+  await db.close();
+  await waiting;
+});
+
+test("the library of the last release gets pushes, and reads only its first result", {
+  timeout: 900_000,
+}, async () => {
+  const library = await import(
+    join(await releasedBuild(LAST_RELEASE.commit), "packages/destiny/dist/index.js")
+  );
+  const db = await library.connect(cluster.directory);
+  onTestFinished(() => db.close());
+  const service = library.defineService({
+    name: scores.name,
+    initial: () => ({}),
+    commands: { score() {} },
+    queries: { points() {} },
+  });
+  const { subscribe, getSnapshot } = db.live(service).points("released");
+  const readsAtStart = await countReads();
+  subscribe(() => undefined);
+  let reads = 0;
+  // So many pushes need an acknowledgement.
+  for (let points = 0; points < 140; points += 1) {
+    await expect.poll(getSnapshot, { ...PATIENCE, interval: 2 }).toEqual({ status: "ready", value: points });
+    if (points === 10) reads = await countReads();
+    await score("released");
+  }
+  expect(reads).toBeGreaterThan(readsAtStart);
+  expect(await countReads()).toBe(reads);
+});
 
 test("a command and a long argument are refused", async () => {
   const live = cluster.db.live(scores);
@@ -212,6 +259,19 @@ test("ten tabs in Chromium follow a query through one gateway, and say when it m
   await score("tabs");
   writeFileSync(tokenFile, token);
   await allShow(11);
+});
+
+test("a live query fails while its key is removed, and goes on when the key is admitted again", async () => {
+  const key = cluster.keyFile("returning");
+  const db = await connect(cluster.directory, { key });
+  onTestFinished(() => db.close());
+  const { subscribe, getSnapshot } = db.live(scores).points("returning");
+  subscribe(() => undefined);
+  await db.catchUp();
+  expect(await destiny("clients", "remove", key, "--dir", cluster.directory)).toMatchObject({ code: 0 });
+  await expect.poll(() => getSnapshot().error?.code, PATIENCE).toBe("NOT_ADMITTED");
+  expect(await destiny("clients", "add", key, "--dir", cluster.directory)).toMatchObject({ code: 0 });
+  await expect.poll(getSnapshot, { timeout: 40_000 }).toEqual({ status: "ready", value: 0 });
 });
 
 test("both kinds of gateway stream results, also after a replica has stopped", async () => {

@@ -122,12 +122,18 @@ export class HintSources {
     // A suspicion can also hit correct replicas, so the suspects fill the places that would stay empty.
     for (const replica of new Set([...trusted, ...ranking.besides(NO_REPLICA, first)])) {
       if (!this.#feeds.has(replica) && this.#isAvoided(replica, "failed")) continue;
-      if (open >= this.#needed) this.#leave(replica);
+      if (open >= this.#needed && !this.#isSendingResults(replica)) this.#leave(replica);
       else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
       const { isOpen = false, silentSeconds = 0 } = this.#feeds.get(replica) ?? {};
       if (isOpen) open += 1;
       if (isOpen || this.#isInCrowd || silentSeconds <= OPENING_SECONDS) chosen += 1;
     }
+  }
+
+  /** Another carrier would send the results again that syncs are waiting for. */
+  #isSendingResults(replica: ReplicaId): boolean {
+    if (this.#feeds.get(replica)?.carriesOutcomes !== true) return false;
+    return [...this.#listener.queries.values()].some(({ sync }) => sync > 0);
   }
 
   replace(replica: ReplicaId, fault: Fault): void {

@@ -161,8 +161,8 @@ export const APPLICATION_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "ends a poll when a quorum has answered: a faulty member hides a write",
     source: READS,
     file: POLLS,
-    find: "this.#options.faults.n - 1",
-    replace: "this.#options.faults.quorumBeside(1)",
+    find: "faults.n - 1",
+    replace: "faults.quorumBeside(1)",
     test: [GATEWAY_TESTS, "a poll does not end with the answer of a liar"],
   },
   "applications-poll-of-a-new-run": {

@@ -4,7 +4,9 @@ const LIVE = "docs/design.md#live-queries";
 const SUBSCRIPTION = "packages/client/src/live/subscription.ts";
 const SUBSCRIPTION_TESTS = "packages/client/src/live/subscription.test.ts";
 const QUERY_HINTS = "packages/client/src/live/query-hints.ts";
-const PUSH_MESSAGES = "packages/core/src/wire/clients/feed-keys.ts";
+const HINT_FEED = "packages/client/src/live/hint-feed.ts";
+const FEED_TESTS = "packages/client/src/live/hint-feed.test.ts";
+const FEED_KEYS = "packages/core/src/wire/clients/feed-keys.ts";
 const REPLICA = "packages/core/src/replica/reads/live";
 const LISTS = "packages/destiny/src/live";
 const SIMULATIONS = "lab/check/src/callers/live";
@@ -30,23 +32,24 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "opens a further feed without the queries that exist already",
     source: LIVE,
     file: "packages/client/src/live/hint-sources.ts",
-    find: "queries: () => this.#listener.queries(),",
-    replace: "queries: () => (this.#left.size > 0 ? [] : this.#listener.queries()),",
+    find: "      queries,\n",
+    replace: "queries: this.#left.size > 0 ? new Map() : queries,",
     oracle: "L12 readers",
   },
   "live-late-read-counts": {
     title: "shows a push while a read is under way, whose result is older",
     source: LIVE,
     file: SUBSCRIPTION,
-    find: "if (this.#isReading || this.#hasFailed || this.#subscribers.size === 0) return;",
-    replace: "if (this.#hasFailed || this.#newcomers.size > 0) return;",
+    find: "if (this.#isReading || audience.isEmpty) return;",
+    replace: "if (audience.isEmpty) return;",
     test: [SUBSCRIPTION_TESTS, "a result does not go back"],
   },
   "live-change-back-unnoticed": {
     title: "does not read again while a replica's last hint contradicts the result",
     source: LIVE,
     file: SUBSCRIPTION,
-    find: "if (replica !== undefined) void this.#read({ replica, isOverdue: true });",
+    find: "mayBeLate ? this.hints.overdue(this.#shown) : undefined",
+    replace: "undefined",
     test: [SUBSCRIPTION_TESTS, "a change back is noticed"],
   },
   "live-shared-despite-caller": {
@@ -75,16 +78,16 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "sends a shared result without checking that its reader may still read",
     source: LIVE,
     file: `${REPLICA}/live-feeds.ts`,
-    find: "if (this.#options.readerOf(feed.client) === null) this.#refuse(feed);",
-    replace: "if (false) this.#refuse(feed);",
+    find: "this.#options.readerOf(feed.client) === null",
+    replace: "false",
     test: [`${REPLICA}/audiences.test.ts`, "is revoked, the shared run goes on"],
   },
   "live-f-pushes-suffice": {
     title: "shows a result that f replicas have pushed",
     source: LIVE,
     file: QUERY_HINTS,
-    find: "witnesses.size < this.#oneCorrect()",
-    replace: "witnesses.size < this.#oneCorrect() - 1",
+    find: "witnesses.size >= this.#oneCorrect()",
+    replace: "witnesses.size >= this.#oneCorrect() - 1",
     oracle: "S22 one state",
   },
   "live-push-below-floor": {
@@ -99,32 +102,72 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "keeps the feed of a replica that names each new result for an old position",
     source: LIVE,
     file: QUERY_HINTS,
-    find: "    return this.#byDigest();",
-    replace:
-      "    return new Map([...this.#hints.values()].flat().map(({ digest }) => [digest, new Map([...this.#hints].filter(([, all]) => all.some((each) => each.digest === digest)))]));",
+    find: "return hint !== undefined && (",
+    replace: "return this.#hints.get(replica)?.at(-1)?.digest === digest || hint !== undefined && (",
     test: [SUBSCRIPTION_TESTS, "a replica that names the new result for an old position"],
   },
   "live-bytes-unchecked": {
     title: "shows pushed bytes without comparing them with the agreed digest",
     source: LIVE,
-    file: SUBSCRIPTION,
-    find: " && digestOf(each) === digest",
+    file: QUERY_HINTS,
+    find: " && digestOfAll(pieces) === digest",
     test: [`${SIMULATIONS}/live-queries.slow.test.ts`, "a lying replica"],
   },
   "live-mac-unchecked": {
     title: "takes a push whatever its MAC is",
     source: LIVE,
-    file: PUSH_MESSAGES,
-    find: "new Reader(push.certificate).digest() !== mac(push.question) || ",
+    file: FEED_KEYS,
+    find: "=== this.#nextCode(message)",
+    replace: '!== this.#nextCode(message) + "?"',
     test: [`${SIMULATIONS}/live-queries.slow.test.ts`, "a lying gateway"],
   },
   "live-dropped-push-unnoticed": {
     title: "takes a push that is not its feed's next",
     source: LIVE,
-    file: PUSH_MESSAGES,
-    find: "input.u48() !== received",
-    replace: "input.u48() < 0",
-    test: [`${SIMULATIONS}/live-queries.slow.test.ts`, "a lying gateway"],
+    file: FEED_KEYS,
+    find: "out.u48(this.count).raw",
+    replace: "out.raw",
+    test: [FEED_TESTS, "a push that is"],
+  },
+  "live-feed-key-repeats": {
+    title: "gives a repeated request for a feed the same key, so that a gateway can mix two feeds",
+    source: LIVE,
+    file: FEED_KEYS,
+    find: ".u48(serial).raw(request)",
+    replace: ".raw(request)",
+    test: [FEED_TESTS, "a repeated request opens a feed with another key"],
+  },
+  "live-dropped-message-unnoticed": {
+    title: "takes signs of life from a replica that has not got the client's last query",
+    source: LIVE,
+    file: HINT_FEED,
+    find: "push.handled >= this.#awaitedMessages",
+    replace: "true",
+    test: [FEED_TESTS, "signs of life count only"],
+  },
+  "live-sync-without-barrier": {
+    title: "answers a sync from the replica's state as it is",
+    source: LIVE,
+    file: `${REPLICA}/sync-barriers.ts`,
+    find: "isFound: false,",
+    replace: "isFound: true,",
+    test: [`${SIMULATIONS}/first-results.slow.test.ts`, "a first result contains every write"],
+  },
+  "live-sync-by-any-barrier": {
+    title: "ends a sync at a barrier that was made before it",
+    source: LIVE,
+    file: `${REPLICA}/sync-barriers.ts`,
+    find: "numbersOfBarrier(request).includes(secret)",
+    replace: "numbersOfBarrier(request).length > 0",
+    test: [`${REPLICA}/sync-barriers.test.ts`, "only the barrier with its secret"],
+  },
+  "live-hint-before-sync": {
+    title: "counts a hint from before the sync for a first result",
+    source: LIVE,
+    file: QUERY_HINTS,
+    find: "return hint.sync >= this.#sync;",
+    replace: "return true;",
+    test: [SUBSCRIPTION_TESTS, "a later subscriber gets no outcome until"],
   },
   "live-no-common-slots": {
     title: "runs a query under load at slots that each replica chooses by itself",

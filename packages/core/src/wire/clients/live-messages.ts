@@ -25,7 +25,7 @@ const HINT_BYTES = 58;
 const CHANGE_TYPES = ["add", "sync", "remove"] as const;
 
 /** Opens a feed. */
-export interface FeedRequest {
+interface FeedRequest {
   readonly publicKey: Uint8Array;
   /** Tells the feeds with this public key apart. */
   readonly number: number;

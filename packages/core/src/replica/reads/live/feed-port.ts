@@ -28,7 +28,7 @@ import type { LiveFeeds } from "./live-feeds.ts";
 
 const UNSIGNED = new Uint8Array(0);
 
-export interface FeedPortOptions {
+interface FeedPortOptions {
   readonly hash: Hash;
   readonly jobs: Pick<Jobs, "certify">;
   readonly keyAgreement: KeyAgreement;
