@@ -31,6 +31,8 @@ export class Subscriptions {
   #secondsWithoutHints = 0;
   #timer: { stop(): void } | undefined;
   #detach: (() => void) | undefined;
+  /** The error with which the client has closed while it had subscribers. */
+  #endedBy: unknown;
 
   constructor(client: LiveClient, read: LiveRead) {
     this.#client = client;
@@ -79,6 +81,7 @@ export class Subscriptions {
    * if the cluster refuses the client's key, or the client closes.
    */
   async catchUp(): Promise<void> {
+    if (this.#endedBy !== undefined) throw this.#endedBy;
     const all = [...this.#byId.values()];
     for (const subscription of all) subscription.settleSoon();
     await Promise.all(all.map(({ audience }) => audience.catchUp()));
@@ -141,6 +144,7 @@ export class Subscriptions {
   }
 
   #endAll(error: unknown): void {
+    this.#endedBy = error;
     const all = [...this.#byId.values()];
     for (const subscription of all) this.#remove(subscription);
     for (const { audience } of all) audience.end(error);
