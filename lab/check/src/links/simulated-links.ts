@@ -125,18 +125,13 @@ export class SimulatedLinks implements LinkSource {
 
   /** Does the part of a replica's server. */
   #onRead(link: OpenLink, message: ReadMessage): void {
+    if (message.type === "feed") return this.#onFeedMessage(link, message);
     const servers = this.#servers;
     const { replica, reads, user } = link;
     const { client, id } = message;
     const isServed = servers.serves(replica);
     if (!isServed && this.relay === undefined) return;
     const earlier = reads.get(id);
-    if (message.type === "feed") {
-      if (earlier === undefined || !isServed) return;
-      return servers.step(replica, (own) =>
-        own.reads.tellFeed(earlier.client, message.serial, message.message),
-      );
-    }
     reads.delete(id);
     if (earlier !== undefined && isServed) servers.step(replica, (own) => own.reads.cancel(earlier));
     if (message.type === "cancel") return;
@@ -160,6 +155,15 @@ export class SimulatedLinks implements LinkSource {
     const lie = servers.falseReads?.get(replica);
     if (lie === undefined) servers.step(replica, (own) => own.reads.open(read));
     else lie(read);
+  }
+
+  #onFeedMessage(
+    { replica, reads }: OpenLink,
+    { id, serial, message }: ReadMessage & { type: "feed" },
+  ): void {
+    const read = reads.get(id);
+    if (read === undefined || !this.#servers.serves(replica)) return;
+    this.#servers.step(replica, (own) => own.reads.tellFeed(read.client, serial, message));
   }
 
   #updateLater(link: OpenLink): void {

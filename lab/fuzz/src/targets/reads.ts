@@ -20,12 +20,12 @@ function writePush(push: live.CountedPush): Uint8Array {
   return reads.encodeReadReply({ client: DIGEST, id: 1, push: live.encodePush(push, push.handled) });
 }
 
-const hint = { id: 1, digest: DIGEST, seq: 9, entry: 1, sync: 2, patienceSeconds: 5 };
+const hint = { id: 1, digest: DIGEST, seq: 9, entry: 1, syncNumber: 2, patienceSeconds: 5 };
 const feedRequest = { publicKey: bytes(32), number: 5 };
 const expected = { caller: DIGEST, issuedAt: 1_800_000_000_000 };
 const feedChanges: live.FeedChange[] = [
-  { type: "add", id: 1, sync: 1, operations: [bytes(5), bytes(3)], held: [DIGEST] },
-  { type: "sync", id: 1, sync: 2 },
+  { type: "add", id: 1, syncNumber: 1, operations: [bytes(5), bytes(3)], held: [DIGEST] },
+  { type: "sync", id: 1, syncNumber: 2 },
   { type: "remove", id: 1 },
 ];
 const filter = { key: bytes(2), isPrefix: true };

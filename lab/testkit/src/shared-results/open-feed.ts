@@ -26,7 +26,13 @@ export function openFeed(
   feed.carriesOutcomes = true;
   feeds.change(
     feed,
-    operations.map((operation, id) => ({ type: "add", id, sync: 0, operations: [operation], held: [] })),
+    operations.map((operation, id) => ({
+      type: "add",
+      id,
+      syncNumber: 0,
+      operations: [operation],
+      held: [],
+    })),
   );
   return { refusals };
 }

@@ -10,8 +10,8 @@ import { encodeJson, type Json } from "@destiny/core/service/values/canonical-js
 import { decodeOutcome, type Outcome } from "@destiny/core/wire/clients/reply";
 import { decodeUtf8 } from "@destiny/core/wire/utf8";
 import { digestOf } from "@destiny/crypto/hash/sha256";
-import { openFeed } from "./open-feed.ts";
 import { keyOf, request, Stage } from "../time/stage.ts";
+import { openFeed } from "./open-feed.ts";
 
 /** Far more ticks than the budgets for live queries need for a few small queries. */
 const TICKS_MAX = 100;

@@ -130,7 +130,7 @@ function scene(server = replica(), keys = new FeedKeys(CLIENT)) {
   };
   const watch = (id: number, names: string[], more: Partial<WatchedQuery> = {}): void => {
     const operations = names.map((name) => encodeOperation(OperationKind.Query, encodeJson(["get", name])));
-    queries.set(id, { operations, sync: 0, pieces: names.map(() => NO_PIECE), ...more });
+    queries.set(id, { operations, syncNumber: 0, pieces: names.map(() => NO_PIECE), ...more });
     feed.onChanged(id);
     endTurn();
   };
@@ -261,7 +261,7 @@ test("only the outcomes that the client lacks travel: none for a sync, and the c
   };
   const one = seen.hints[0]?.newBytes ?? 0;
   const first = seen.hints.splice(0)[0]?.pieces?.[0] ?? expect.unreachable();
-  watch(1, ["a"], { sync: 1 });
+  watch(1, ["a"], { syncNumber: 1 });
   expect(sent()).toEqual([0]);
   watch(2, ["a", "b", "c"], { pieces: [first, NO_PIECE, NO_PIECE] });
   expect(sent()).toEqual([2 * one]);

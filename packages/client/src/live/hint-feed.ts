@@ -34,7 +34,7 @@ const OPERATION_HEADER_BYTES = 36;
 export interface WatchedQuery {
   readonly operations: readonly Uint8Array[];
   /** The number of the sync under way, or 0. */
-  readonly sync: number;
+  readonly syncNumber: number;
   /** For each operation, the outcome that the client has. */
   readonly pieces: readonly Piece[];
 }
@@ -55,7 +55,7 @@ interface HintFeedOptions {
 
 /** What the replica knows of a query. */
 interface Registered {
-  sync: number;
+  syncNumber: number;
   /** Only on a feed that carries outcomes: those which the replica knows the client to have. They are not verified. */
   pieces: readonly Piece[] | undefined;
 }
@@ -234,16 +234,16 @@ export class HintFeed {
     const query = this.#options.queries.get(id);
     if (query === undefined) return this.#registered.delete(id) ? { type: "remove", id } : undefined;
     const known = this.#registered.get(id);
-    const sync = this.isVerified ? query.sync : 0;
-    if (sync > 0) this.#barriersLeft = BARRIERS_MAX;
+    const syncNumber = this.isVerified ? query.syncNumber : 0;
+    if (syncNumber > 0) this.#barriersLeft = BARRIERS_MAX;
     if (known === undefined || (this.#carriesOutcomes && known.pieces === undefined)) {
       const pieces = this.#carriesOutcomes ? query.pieces : undefined;
-      this.#registered.set(id, { sync, pieces });
+      this.#registered.set(id, { syncNumber, pieces });
       const held = pieces?.map(({ digest }) => digest) ?? [];
-      return { type: "add", id, sync, operations: query.operations, held };
+      return { type: "add", id, syncNumber, operations: query.operations, held };
     }
-    if (sync <= known.sync) return undefined;
-    known.sync = sync;
-    return { type: "sync", id, sync };
+    if (syncNumber <= known.syncNumber) return undefined;
+    known.syncNumber = syncNumber;
+    return { type: "sync", id, syncNumber };
   }
 }

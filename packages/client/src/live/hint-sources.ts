@@ -114,26 +114,36 @@ export class HintSources {
   }
 
   #openFromCoordinator(): void {
-    const first = this.#client.coordinator ?? 0;
     let chosen = 0;
     let open = 0;
+    for (const replica of this.#candidates()) {
+      if (open >= this.#needed && !this.#isSendingResults(replica)) this.#leave(replica);
+      else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
+      const feed = this.#feeds.get(replica);
+      if (feed?.isOpen === true) open += 1;
+      if (!this.#needsSubstitute(feed)) chosen += 1;
+    }
+  }
+
+  /** In a crowd, further feeds would add to the overload that makes them slow. */
+  #needsSubstitute(feed: HintFeed | undefined): boolean {
+    return feed?.isOpen === false && feed.silentSeconds > OPENING_SECONDS && !this.#isInCrowd;
+  }
+
+  /** The replicas that have a feed or may get one, the best first. */
+  #candidates(): ReplicaId[] {
+    const first = this.#client.coordinator ?? 0;
     const { ranking } = this.#client;
     const trusted = [first, ...ranking.besides(first)].filter((each) => !this.#isAvoided(each, "misled"));
     // A suspicion can also hit correct replicas, so the suspects fill the places that would stay empty.
-    for (const replica of new Set([...trusted, ...ranking.besides(NO_REPLICA, first)])) {
-      if (!this.#feeds.has(replica) && this.#isAvoided(replica, "failed")) continue;
-      if (open >= this.#needed && !this.#isSendingResults(replica)) this.#leave(replica);
-      else if (chosen < this.#needed && !this.#feeds.has(replica)) this.#open(replica);
-      const { isOpen = false, silentSeconds = 0 } = this.#feeds.get(replica) ?? {};
-      if (isOpen) open += 1;
-      if (isOpen || this.#isInCrowd || silentSeconds <= OPENING_SECONDS) chosen += 1;
-    }
+    const all = new Set([...trusted, ...ranking.besides(NO_REPLICA, first)]);
+    return [...all].filter((replica) => this.#feeds.has(replica) || !this.#isAvoided(replica, "failed"));
   }
 
   /** Another carrier would send the results again that syncs are waiting for. */
   #isSendingResults(replica: ReplicaId): boolean {
     if (this.#feeds.get(replica)?.carriesOutcomes !== true) return false;
-    return [...this.#listener.queries.values()].some(({ sync }) => sync > 0);
+    return [...this.#listener.queries.values()].some(({ syncNumber }) => syncNumber > 0);
   }
 
   replace(replica: ReplicaId, fault: Fault): void {

@@ -45,7 +45,7 @@ export class QueryHints {
   #floors = new Map<ReplicaId, OrderPosition>();
   /** The floor of the replicas that have none of their own. */
   #otherFloor = NEVER;
-  #sync = 0;
+  #syncNumber = 0;
   #seconds = 0;
   /** Outlasts a feed, because a replica can end its feed at will. */
   readonly #vainReads = new Map<ReplicaId, number>();
@@ -64,12 +64,12 @@ export class QueryHints {
   }
 
   /** The number of the sync under way, or 0. It ends with the next agreement or read. */
-  get sync(): number {
-    return this.#sync;
+  get syncNumber(): number {
+    return this.#syncNumber;
   }
 
   beginSync(number: number): void {
-    this.#sync = number;
+    this.#syncNumber = number;
   }
 
   add(replica: ReplicaId, hint: ReceivedHint): void {
@@ -153,7 +153,9 @@ export class QueryHints {
     for (const [replica, hints] of this.#hints) {
       const allowed = 2 ** (this.#vainReads.get(replica) ?? 0);
       const waits = (hint: KeptHint): boolean =>
-        this.#sync > 0 ? this.#counts(replica, hint) : hint.digest !== shown && this.differs(replica, shown);
+        this.#syncNumber > 0
+          ? this.#counts(replica, hint)
+          : hint.digest !== shown && this.differs(replica, shown);
       const isLate = ({ since, patienceSeconds }: KeptHint): boolean =>
         this.#seconds - since > allowed + patienceSeconds;
       if (hints.some((hint) => isLate(hint) && waits(hint))) return replica;
@@ -163,7 +165,7 @@ export class QueryHints {
 
   #counts(replica: ReplicaId, hint: ReceivedHint): boolean {
     if (!hint.isVerified) return false;
-    if (this.#sync > 0) return hint.sync >= this.#sync;
+    if (this.#syncNumber > 0) return hint.syncNumber >= this.#syncNumber;
     return isBefore(this.#floors.get(replica) ?? this.#otherFloor, hint);
   }
 
@@ -180,7 +182,7 @@ export class QueryHints {
   }
 
   #raise(floors: Map<ReplicaId, OrderPosition>, otherFloor: OrderPosition): void {
-    this.#sync = 0;
+    this.#syncNumber = 0;
     this.#floors = floors;
     this.#otherFloor = otherFloor;
     for (const [replica, hints] of this.#hints) {

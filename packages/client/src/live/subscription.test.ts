@@ -46,7 +46,7 @@ async function scene() {
   const push = (replica: number, value: number, seq: number, more = {}) => {
     const piece = pieceOf(value);
     const pieces = replica === 0 ? [piece] : undefined;
-    const usual = { entry: 0, sync: 1, patienceSeconds: 0, isVerified: true, newBytes: 0 };
+    const usual = { entry: 0, syncNumber: 1, patienceSeconds: 0, isVerified: true, newBytes: 0 };
     subscription.onHint(replica, { ...usual, digest: piece.digest, seq, pieces, ...more });
     return turn();
   };
@@ -63,10 +63,10 @@ async function scene() {
 test("a later subscriber gets no outcome until f + 1 replicas have answered its sync, and needs no read", async () => {
   const { shown, reads, join, push } = await scene();
   const later = await join();
-  await push(0, 0, FAR_AHEAD, { sync: FAR_AHEAD });
+  await push(0, 0, FAR_AHEAD, { syncNumber: FAR_AHEAD });
   await push(1, 0, 11);
   expect(later).toEqual([]);
-  await push(1, 0, 11, { sync: 2 });
+  await push(1, 0, 11, { syncNumber: 2 });
   expect([shown, later, reads]).toEqual([[0], [0], []]);
 });
 
@@ -78,16 +78,16 @@ test("a sync that has begun does not serve who comes later", async () => {
   void subscription.audience.catchUp().then(() => {
     hasCaughtUp = true;
   });
-  for (const replica of [0, 1]) await push(replica, 1, 11, { sync: 2 });
-  expect([second, third, hasCaughtUp, subscription.sync]).toEqual([[1], [], false, 3]);
-  for (const replica of [0, 1]) await push(replica, 1, 11, { sync: 3 });
-  expect([second, third, hasCaughtUp, subscription.sync]).toEqual([[1], [1], true, 0]);
+  for (const replica of [0, 1]) await push(replica, 1, 11, { syncNumber: 2 });
+  expect([second, third, hasCaughtUp, subscription.syncNumber]).toEqual([[1], [], false, 3]);
+  for (const replica of [0, 1]) await push(replica, 1, 11, { syncNumber: 3 });
+  expect([second, third, hasCaughtUp, subscription.syncNumber]).toEqual([[1], [1], true, 0]);
 });
 
 test("a replica that does not answer a sync causes a read, and is suspected", async () => {
   const { reads, suspects, join, answer, push, wait } = await scene();
   const later = await join();
-  await push(0, 0, 10, { sync: 2 });
+  await push(0, 0, 10, { syncNumber: 2 });
   wait(2);
   expect(reads).toEqual([]);
   wait(1);
@@ -98,7 +98,7 @@ test("a replica that does not answer a sync causes a read, and is suspected", as
 test("a sync ends in a read although a faulty replica asks for endless patience", async () => {
   const { reads, join, push, wait } = await scene();
   await join();
-  await push(0, 0, 10, { sync: 2, patienceSeconds: 0xffff });
+  await push(0, 0, 10, { syncNumber: 2, patienceSeconds: 0xffff });
   wait(5);
   expect(reads).toHaveLength(1);
 });
@@ -107,7 +107,7 @@ test("a refused key is shown once and tried ever more rarely, and the same outco
   const { feeds, reads, join, push, wait } = await scene();
   const refusals: unknown[] = [];
   const shown = await join({ onRefused: (error) => refusals.push(error) });
-  for (const replica of [0, 1]) await push(replica, 0, 10, { sync: 2 });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { syncNumber: 2 });
   Object.assign(feeds, { areEnough: false, cannotSync: true });
   await join();
   const readAt: number[] = [];
@@ -119,7 +119,7 @@ test("a refused key is shown once and tried ever more rarely, and the same outco
   }
   expect([readAt, refusals.length]).toEqual([[0, 1, 3, 7, 15, 23], 1]);
   Object.assign(feeds, { areEnough: true, cannotSync: false });
-  for (const sync of [3, 99]) for (const replica of [0, 1]) await push(replica, 0, 10, { sync });
+  for (const syncNumber of [3, 99]) for (const replica of [0, 1]) await push(replica, 0, 10, { syncNumber });
   expect(shown).toEqual([0, 0]);
 });
 
@@ -318,16 +318,16 @@ test("a result is stale after three seconds without feeds, until a sync confirms
   const { subscription, feeds, reads, join, push, wait } = await scene();
   const told: boolean[] = [];
   await join({ onStale: (isStale) => told.push(isStale) });
-  for (const replica of [0, 1]) await push(replica, 0, 10, { sync: 2 });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { syncNumber: 2 });
   feeds.areEnough = false;
   wait(2);
   expect(told).toEqual([]);
   wait(1);
   feeds.areEnough = true;
   wait(1);
-  for (const replica of [0, 1]) await push(replica, 0, 11, { sync: 2 });
-  expect([told, subscription.sync]).toEqual([[true], 3]);
-  for (const replica of [0, 1]) await push(replica, 0, 11, { sync: 3 });
+  for (const replica of [0, 1]) await push(replica, 0, 11, { syncNumber: 2 });
+  expect([told, subscription.syncNumber]).toEqual([[true], 3]);
+  for (const replica of [0, 1]) await push(replica, 0, 11, { syncNumber: 3 });
   expect([told, reads]).toEqual([[true, false], []]);
 });
 
@@ -335,7 +335,7 @@ test("a result is stale after three seconds without the answer to a read", async
   const { join, answer, hint, push, wait } = await scene();
   const told: boolean[] = [];
   await join({ onStale: (isStale) => told.push(isStale) });
-  for (const replica of [0, 1]) await push(replica, 0, 10, { sync: 2 });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { syncNumber: 2 });
   await hint(0, 1);
   wait(3);
   await answer(0);

@@ -58,8 +58,8 @@ export class Subscription {
   }
 
   /** The number of the sync under way, or 0. */
-  get sync(): number {
-    return this.hints.sync;
+  get syncNumber(): number {
+    return this.hints.syncNumber;
   }
 
   onHint(replica: ReplicaId, hint: ReceivedHint): void {
@@ -80,20 +80,25 @@ export class Subscription {
 
   /** Called once a second. With `polls`, the query is read without a hint. */
   tick(polls: boolean): void {
-    const { areEnough, pollSeconds } = this.#host.sources;
+    const { pollSeconds } = this.#host.sources;
+    this.#countSecond();
+    if (!this.#mayRead) return;
+    if (polls || this.hints.needsSlot || this.#syncSeconds >= pollSeconds) return void this.#read();
+    // A barrier takes longer than a push, and much longer in a crowd.
+    const mayBeLate = this.syncNumber === 0 || this.#syncSeconds > pollSeconds / 2;
+    const replica = mayBeLate ? this.hints.overdue(this.#shown) : undefined;
+    if (replica !== undefined) void this.#read({ replica, isOverdue: true });
+    else if (this.#isStale || this.audience.hasDemand) this.#settle();
+  }
+
+  #countSecond(): void {
+    const { areEnough } = this.#host.sources;
     const isInDoubt = !areEnough || this.#isReading || this.audience.hasDemand;
     this.hints.tick();
     this.#secondsInDoubt = isInDoubt || this.#isStale ? this.#secondsInDoubt + 1 : 0;
     if (this.#isStale) this.audience.setStale(true);
-    this.#syncSeconds = areEnough && this.sync > 0 ? this.#syncSeconds + 1 : 0;
+    this.#syncSeconds = areEnough && this.syncNumber > 0 ? this.#syncSeconds + 1 : 0;
     this.#pauseSeconds -= 1;
-    if (!this.#mayRead) return;
-    if (polls || this.hints.needsSlot || this.#syncSeconds >= pollSeconds) return void this.#read();
-    // A barrier takes longer than a push, and much longer in a crowd.
-    const mayBeLate = this.sync === 0 || this.#syncSeconds > pollSeconds / 2;
-    const replica = mayBeLate ? this.hints.overdue(this.#shown) : undefined;
-    if (replica !== undefined) void this.#read({ replica, isOverdue: true });
-    else if (this.#isStale || this.audience.hasDemand) this.#settle();
   }
 
   get #isStale(): boolean {
@@ -109,12 +114,12 @@ export class Subscription {
     const { audience, hints } = this;
     const { sources } = this.#host;
     if (this.#isReading || audience.isEmpty) return;
-    const { sync } = hints;
+    const { syncNumber } = hints;
     const agreed = hints.takeAgreement(this.#shown, this.pieces);
-    if (agreed !== undefined) this.#show(agreed.digest, agreed.pieces, sync, sync > 0);
+    if (agreed !== undefined) this.#show(agreed.digest, agreed.pieces, syncNumber, syncNumber > 0);
 
     if (this.#isStale && sources.areEnough && !audience.hasDemand) audience.demand();
-    if (audience.hasDemand && hints.sync === 0) {
+    if (audience.hasDemand && hints.syncNumber === 0) {
       hints.beginSync(audience.begin());
       this.#syncSeconds = 0;
       sources.onChanged(this.id);
@@ -132,7 +137,7 @@ export class Subscription {
     const met = audience.begin();
     // A faulty replica could confirm a result as soon as it sees the read.
     const confirms = cause?.isOverdue === true ? hints.confirmations(this.#shown) : undefined;
-    const wasSyncing = this.sync > 0;
+    const wasSyncing = this.syncNumber > 0;
     this.#isReading = true;
     this.#hinting.clear();
     const answer: ReadPieces | undefined = await reads

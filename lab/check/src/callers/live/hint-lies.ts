@@ -21,7 +21,7 @@ import { oneOf } from "../../plan/plan.ts";
 /** A client numbers its live queries from 1. */
 const GUESSED_IDS = [1, 2, 3, 4, 5, 6, 7, 8];
 const FAR_AHEAD = 2 ** 40;
-const INVENTED = { seq: FAR_AHEAD, entry: 0, sync: FAR_AHEAD, patienceSeconds: 0 };
+const INVENTED = { seq: FAR_AHEAD, entry: 0, syncNumber: FAR_AHEAD, patienceSeconds: 0 };
 
 /** What a liar knows beside the true hints of one push. */
 interface Knowledge {
@@ -82,8 +82,8 @@ export const HINT_LIES: Readonly<Record<LieName, HintLie>> = {
   "another's result": withResultOf((hint, { others }) => others(hint).at(-1)),
   "far ahead": changing(({ seq }) => ({ seq: seq + FAR_AHEAD, patienceSeconds: 0xffff })),
   "far behind": changing(() => ({ seq: 1 })),
-  "synced at once": changing(() => ({ sync: FAR_AHEAD })),
-  "never synced": changing(() => ({ sync: 0 })),
+  "synced at once": changing(() => ({ syncNumber: FAR_AHEAD })),
+  "never synced": changing(() => ({ syncNumber: 0 })),
   "bytes withheld": changing(() => ({ pieces: [] })),
   "bytes forged": changing(() => ({ pieces: falseResult().pieces })),
 };

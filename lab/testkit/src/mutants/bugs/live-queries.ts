@@ -165,7 +165,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "counts a hint from before the sync for a first result",
     source: LIVE,
     file: QUERY_HINTS,
-    find: "return hint.sync >= this.#sync;",
+    find: "return hint.syncNumber >= this.#syncNumber;",
     replace: "return true;",
     test: [SUBSCRIPTION_TESTS, "a later subscriber gets no outcome until"],
   },

@@ -83,12 +83,12 @@ export type FeedChange =
   | {
       readonly type: "add";
       readonly id: number;
-      readonly sync: number;
+      readonly syncNumber: number;
       readonly operations: readonly Uint8Array[];
       /** By operation, the digests of the outcomes that the client has. May be shorter. */
       readonly held: readonly Digest[];
     }
-  | { readonly type: "sync"; readonly id: number; readonly sync: number }
+  | { readonly type: "sync"; readonly id: number; readonly syncNumber: number }
   | { readonly type: "remove"; readonly id: number };
 
 /** What a client sends on its feed. It gets no answer. */
@@ -104,7 +104,7 @@ export function encodeFeedMessage({ received, carriesOutcomes, changes }: FeedMe
   const out = new Writer(64).u48(received).u8(Number(carriesOutcomes)).u32(changes.length);
   for (const change of changes) {
     out.u8(CHANGE_TYPES.indexOf(change.type)).u48(change.id);
-    if (change.type !== "remove") out.u48(change.sync);
+    if (change.type !== "remove") out.u48(change.syncNumber);
     if (change.type !== "add") continue;
     out.u32(change.operations.length);
     for (const operation of change.operations) out.bytes(operation);
@@ -130,14 +130,14 @@ function readChange(input: Reader): FeedChange {
   const id = input.u48();
   if (type === undefined) throw new DecodeError("an unknown change of a feed");
   if (type === "remove") return { type, id };
-  const sync = input.u48();
-  if (type === "sync") return { type, id, sync };
+  const syncNumber = input.u48();
+  if (type === "sync") return { type, id, syncNumber };
   const length = input.count(QUERY_OPERATIONS_MAX.count, 4);
   const operations = Array.from({ length }, () => new Uint8Array(input.bytes(LIVE_QUERY_BYTES_MAX)));
   if (length === 0 || sizeOfAll(operations) > QUERY_OPERATIONS_MAX.bytes)
     throw new DecodeError("a live query without operations, or above its limit");
   const held = Array.from({ length: input.count(length, DIGEST_BYTES) }, () => input.digest());
-  return { type, id, sync, operations, held };
+  return { type, id, syncNumber, operations, held };
 }
 
 export function sizeOfAll(all: readonly Uint8Array[]): number {
@@ -151,7 +151,7 @@ export interface Hint {
   readonly seq: SequenceNumber;
   readonly entry: number;
   /** The state contains every write that was answered before the query's sync with this number. */
-  readonly sync: number;
+  readonly syncNumber: number;
   /** The time in which, under the replica's load, another replica should have sent an equal hint. */
   readonly patienceSeconds: number;
   /** The encoded outcomes that this feed's client does not have yet. Only the digest authenticates them. */
@@ -174,8 +174,8 @@ export function encodePush({ isCrowded, barrier, hints }: Push, handled: number)
   numbers.write(barrier, out.u8(Number(isCrowded)));
   out.u32(hints.length);
   const bodies: Uint8Array[] = [];
-  for (const { id, digest, seq, entry, sync, patienceSeconds, pieces } of hints) {
-    out.u48(id).digest(digest).u48(seq).u16(entry).u48(sync).u16(patienceSeconds).u32(pieces.length);
+  for (const { id, digest, seq, entry, syncNumber, patienceSeconds, pieces } of hints) {
+    out.u48(id).digest(digest).u48(seq).u16(entry).u48(syncNumber).u16(patienceSeconds).u32(pieces.length);
     for (const { index, bytes } of pieces) {
       out.u16(index);
       bodies.push(bytes);
@@ -203,7 +203,7 @@ export function decodePush({ head, bodies }: PushFrame): CountedPush {
       digest: input.digest(),
       seq: input.u48(),
       entry: input.u16(),
-      sync: input.u48(),
+      syncNumber: input.u48(),
       patienceSeconds: input.u16(),
       pieces: Array.from({ length: input.count(QUERY_OPERATIONS_MAX.count, 2) }, readPiece),
     })),

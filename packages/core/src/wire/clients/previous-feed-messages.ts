@@ -25,7 +25,7 @@ export function decodeLiveRequest(bytes: Uint8Array): LiveRequest {
   while (input.remaining > 1) {
     const id = input.u48();
     const operation = new Uint8Array(input.bytes(LIVE_QUERY_BYTES_MAX));
-    const added = { type: "add", id, sync: 0, operations: [operation], held: [] } as const;
+    const added = { type: "add", id, syncNumber: 0, operations: [operation], held: [] } as const;
     request.changes.push(operation.length === 0 ? { type: "remove", id } : added);
   }
   return request;

@@ -1,5 +1,10 @@
 import type { ClientRead } from "@destiny/core/replica/base/read-source";
-import { decodeReadReply, ReadRefusal, type ReadRequest } from "@destiny/core/wire/clients/client-reads";
+import {
+  decodeReadReply,
+  ReadRefusal,
+  type ReadReply,
+  type ReadRequest,
+} from "@destiny/core/wire/clients/client-reads";
 import { bytes, digest } from "@destiny/testkit/wire/vectors";
 import { expect, test } from "vitest";
 import { ClientReads, UNREAD_BYTES_MAX } from "./client-reads.ts";
@@ -20,12 +25,13 @@ function open(isSigned = true) {
   const connection = {
     backlogBytes: 0,
     takesTimes: false,
-    send: (frame: Uint8Array) => void outcomes.push(decodeReadReply(frame)?.outcome),
+    send: (frame: Uint8Array) => void outcomes.push((decodeReadReply(frame) as ReadReply).outcome),
   };
   const reads = new ClientReads({
     isSigned: async () => isSigned,
     open: (read) => void waiting.add(read),
     cancel: (read) => void waiting.delete(read),
+    tellFeed: () => undefined,
   });
   return { reads, waiting, outcomes, connection };
 }
@@ -67,3 +73,9 @@ test.each([true, false])(
     expect(outcomes).toEqual([takesTimes ? timed : PAGE]);
   },
 );
+
+test.each([false, true])("only a connection of this version can take pushes: %s", async (takesTimes) => {
+  const { reads, waiting, connection } = open();
+  await reads.receive({ ...connection, takesTimes }, REQUEST);
+  expect([...waiting].map(({ push }) => push !== undefined)).toEqual([takesTimes]);
+});

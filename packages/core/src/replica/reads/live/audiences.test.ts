@@ -157,7 +157,7 @@ function bed(service = board.create()) {
       end: (refusal: number) => void Object.assign(seen, { refusal }),
     };
     const feed = Object.assign(feeds.open(client, outlet) as Feed, { carriesOutcomes });
-    const added = { type: "add", sync: 0, operations: [queryOf(query)], held: [] } as const;
+    const added = { type: "add", syncNumber: 0, operations: [queryOf(query)], held: [] } as const;
     feeds.change(
       feed,
       Array.from({ length: copies }, (_, id) => ({ ...added, id })),

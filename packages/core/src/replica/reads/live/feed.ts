@@ -28,7 +28,7 @@ export interface FeedQuery extends Watcher {
   /** By operation, the digests of the outcomes that the client has. */
   readonly held: Digest[];
   /** The last sync whose barrier the replica has executed. */
-  sync: number;
+  syncNumber: number;
 }
 
 /** One change of a result, which all its watchers share until they have been told. */
@@ -70,9 +70,11 @@ export class Update {
   }
 }
 
+type IndexedPiece = Piece & { readonly index: number };
+
 interface Untold {
   readonly update: Update;
-  readonly sync: number;
+  readonly syncNumber: number;
   readonly isHolder: boolean;
 }
 
@@ -115,7 +117,7 @@ export class Feed {
     const isHolder = this.carriesOutcomes && update.hold(this.caller, this.#memory);
     const skips = this.carriesOutcomes || earlier.at(-1)?.isHolder === true;
     const kept = skips ? [] : earlier.slice(-LIVE_LIMITS.skippedHints);
-    this.#untold.set(query, [...kept, { update, sync: query.sync, isHolder }]);
+    this.#untold.set(query, [...kept, { update, syncNumber: query.syncNumber, isHolder }]);
     return earlier.length === 0;
   }
 
@@ -151,22 +153,27 @@ export class Feed {
       if (hints.length + untold.length > this.outlet.hintsMax) break;
       if (size > 0 && size + added > PUSH_WINDOW.bytes) break;
       size += added;
-      for (const { index, digest } of pieces) query.held[index] = digest;
-      for (const each of untold) hints.push(hintOf(query.id, each, each.isHolder ? pieces : []));
-      this.#release(query);
-      this.#untold.delete(query);
+      hints.push(...this.#take(query, pieces));
     }
     return hints;
   }
+
+  /** The query's hints, of which the last has the pieces. */
+  #take(query: FeedQuery, pieces: readonly IndexedPiece[]): Hint[] {
+    for (const { index, digest } of pieces) query.held[index] = digest;
+    const untold = this.#release(query);
+    this.#untold.delete(query);
+    return untold.map((each) => hintOf(query.id, each, each.isHolder ? pieces : []));
+  }
 }
 
-function missingPieces({ pieces }: Update, held: readonly Digest[]): (Piece & { index: number })[] {
+function missingPieces({ pieces }: Update, held: readonly Digest[]): IndexedPiece[] {
   return pieces.flatMap(({ digest, bytes }, index) =>
     bytes.length > 0 && digest !== held[index] ? { index, digest, bytes } : [],
   );
 }
 
-function hintOf(id: number, { update, sync }: Untold, pieces: Hint["pieces"]): Hint {
+function hintOf(id: number, { update, syncNumber }: Untold, pieces: Hint["pieces"]): Hint {
   const { digest, position, patienceSeconds } = update;
-  return { id, digest, seq: position.seq, entry: position.entry, sync, patienceSeconds, pieces };
+  return { id, digest, seq: position.seq, entry: position.entry, syncNumber, patienceSeconds, pieces };
 }

@@ -102,7 +102,13 @@ function bed(service: Service, uncountedCollections = false) {
   const request = (added: { id: number; operation: Uint8Array }[]): void =>
     feeds.change(
       feed,
-      added.map(({ id, operation }) => ({ type: "add", id, sync: 0, operations: [operation], held: [] })),
+      added.map(({ id, operation }) => ({
+        type: "add",
+        id,
+        syncNumber: 0,
+        operations: [operation],
+        held: [],
+      })),
     );
   const execute = (name: string, write: Write): void => {
     service.apply(encodeJson([name, write]));
@@ -179,7 +185,7 @@ test("a key's queries have limits of work and memory, and their end frees the me
       () => expect.unreachable(),
     ),
   ) as Feed;
-  feeds.change(next, [{ type: "add", id: 0, sync: 0, operations: [operation], held: [] }]);
+  feeds.change(next, [{ type: "add", id: 0, syncNumber: 0, operations: [operation], held: [] }]);
 });
 
 test("outside the realm, a query follows a cache that commands keep current", () => {

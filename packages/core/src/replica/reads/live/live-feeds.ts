@@ -67,8 +67,8 @@ export class LiveFeeds {
       onChanged: (watchers, result, intervalTicks) => this.#onChanged(watchers, result, intervalTicks),
     });
     this.#barriers = new SyncBarriers(options.barriers, {
-      onSynced: (query, sync) => {
-        query.sync = sync;
+      onSynced: (query, syncNumber) => {
+        query.syncNumber = syncNumber;
         this.#runs.tellAgain(query);
       },
       askToOrder: (feed, numbers) => {
@@ -108,7 +108,7 @@ export class LiveFeeds {
     for (const change of changes) {
       if (!this.#feeds.has(feed)) return;
       const query = feed.queries.get(change.id);
-      if (query !== undefined && change.type === "sync") this.#barriers.add(query, change.sync);
+      if (query !== undefined && change.type === "sync") this.#barriers.add(query, change.syncNumber);
       else if (query !== undefined) this.#remove(query);
       if (change.type === "add") this.#add(feed, change);
     }
@@ -205,13 +205,23 @@ export class LiveFeeds {
     this.#changedKeys.clear();
   }
 
-  #add(feed: Feed, { id, operations, held, sync }: FeedChange & { type: "add" }): void {
+  #add(feed: Feed, { id, operations, held, syncNumber }: FeedChange & { type: "add" }): void {
     const { client, caller } = feed;
     if (!this.#memory.take(caller, memoryOf(operations))) return this.end(feed, ReadRefusal.Busy);
     const subject = subjectOf(operations, this.#options.hash);
-    const query = { id, feed, client, caller, operations, subject, digest: "", held: [...held], sync: 0 };
+    const query = {
+      id,
+      feed,
+      client,
+      caller,
+      operations,
+      subject,
+      digest: "",
+      held: [...held],
+      syncNumber: 0,
+    };
     feed.queries.set(id, query);
-    if (sync > 0) this.#barriers.add(query, sync);
+    if (syncNumber > 0) this.#barriers.add(query, syncNumber);
     this.#runs.add(query);
   }
 

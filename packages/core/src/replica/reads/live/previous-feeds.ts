@@ -1,6 +1,6 @@
 import { ReadRefusal } from "../../../wire/clients/client-reads.ts";
 import type { Mac } from "../../../wire/clients/feed-keys.ts";
-import type { Push } from "../../../wire/clients/live-messages.ts";
+import type { FeedChange, Push } from "../../../wire/clients/live-messages.ts";
 import {
   decodeLiveRequest,
   decodePushRequest,
@@ -36,16 +36,13 @@ export class PreviousFeeds {
     if (request === null) return read.reply(ReadRefusal.Malformed);
     const name = read.client + request.feed;
     const known = this.#byName.get(name);
-    if (known === undefined)
-      return request.answered === 0 ? this.#begin(name, read) : read.reply(ReadRefusal.Unavailable);
-
-    const { feed, answers } = known;
-    if (request.changes.length > 0) {
-      for (const { type, id } of request.changes) if (type === "add") answers.unhinted.add(id);
-      this.#feeds.change(feed, request.changes);
-      for (const { type, id } of request.changes) if (type === "remove") answers.unhinted.delete(id);
+    if (known === undefined && request.answered === 0) this.#begin(name, read);
+    else if (known !== undefined && request.changes.length > 0) {
+      known.answers.note(request.changes);
+      this.#feeds.change(known.feed, request.changes);
       read.reply(this.#byName.has(name) ? encodeLiveAnswer([]) : ReadRefusal.Busy);
-    } else if (answers.wait === undefined && request.answered === answers.count) this.#wait(name, read);
+    } else if (known?.answers.count === request.answered && known.answers.wait === undefined)
+      this.#wait(name, read);
     else read.reply(ReadRefusal.Unavailable);
   }
 
@@ -98,13 +95,13 @@ export class PreviousFeeds {
 /** Sends pushes as answers: all to one read if a key is agreed, and otherwise each to a read of its own. */
 class Answers implements Outlet {
   readonly hintsMax = 64;
-  /** The queries without a hint so far. The client reads their first outcomes. */
-  readonly unhinted = new Set<number>();
   wait: ClientRead | undefined;
   mac: Mac | null = null;
   /** The answers without a key, of which the first has opened the feed. */
   count = 1;
   readonly #onEnd: () => void;
+  /** The queries without a hint so far. The client reads their first outcomes. */
+  readonly #unhinted = new Set<number>();
   #sent = 0;
   #received = 0;
 
@@ -124,6 +121,13 @@ class Answers implements Outlet {
     return this.mac !== null;
   }
 
+  note(changes: readonly FeedChange[]): void {
+    for (const { type, id } of changes) {
+      if (type === "add") this.#unhinted.add(id);
+      else this.#unhinted.delete(id);
+    }
+  }
+
   acknowledge(received: number): void {
     this.#received = Math.min(Math.max(this.#received, received), this.#sent);
   }
@@ -135,7 +139,7 @@ class Answers implements Outlet {
       this.count += 1;
       return () => wait?.reply(encodeLiveAnswer(push.hints));
     }
-    const hints = push.hints.map((hint) => (this.unhinted.delete(hint.id) ? { ...hint, pieces: [] } : hint));
+    const hints = push.hints.map((hint) => (this.#unhinted.delete(hint.id) ? { ...hint, pieces: [] } : hint));
     const answer = encodePushAnswer({ ...push, hints }, this.#sent, mac);
     this.#sent += weightOf(answer);
     return () => wait?.reply(answer);

@@ -14,7 +14,7 @@ export interface BarrierSource {
 
 interface SyncListener {
   /** The state now contains every write that was answered before the query's sync arrived. */
-  onSynced(query: FeedQuery, sync: number): void;
+  onSynced(query: FeedQuery, syncNumber: number): void;
   /** The feed's client should order a barrier with these numbers. */
   askToOrder(feed: Feed, numbers: readonly number[]): void;
 }
@@ -57,8 +57,8 @@ export class SyncBarriers {
     return this.#search?.secret !== undefined;
   }
 
-  add(query: FeedQuery, sync: number): void {
-    this.#gathering.set(query, sync);
+  add(query: FeedQuery, syncNumber: number): void {
+    this.#gathering.set(query, syncNumber);
   }
 
   remove(query: FeedQuery): void {
@@ -113,7 +113,7 @@ export class SyncBarriers {
 
   #finish({ syncs }: Search): void {
     this.#search = undefined;
-    for (const [query, sync] of syncs) this.#listener.onSynced(query, sync);
+    for (const [query, syncNumber] of syncs) this.#listener.onSynced(query, syncNumber);
   }
 
   /** A client may ignore the request, so more and more are asked, also those that wait for the next barrier. */
