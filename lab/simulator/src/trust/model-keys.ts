@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { compareBytes } from "@destiny/core/kernel/bytes";
 import type { Digest } from "@destiny/core/kernel/ids";
 import { fromDigest } from "@destiny/core/wire/reader";
 
@@ -26,7 +27,7 @@ export class ModelKeys {
   }
 
   verify(key: Digest, bytes: Uint8Array, signature: Uint8Array): boolean {
-    return Buffer.compare(this.#sign(key, bytes), signature) === 0;
+    return compareBytes(this.#sign(key, bytes), signature) === 0;
   }
 
   #sign(key: Digest, bytes: Uint8Array): Uint8Array {

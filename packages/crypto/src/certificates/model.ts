@@ -1,4 +1,5 @@
 import { hash } from "node:crypto";
+import { compareBytes } from "@destiny/core/kernel/bytes";
 import { invariant } from "@destiny/core/kernel/invariant";
 import { toHex } from "@destiny/core/wire/hex";
 import { bitmapBytes, encodeBitmap } from "./bitmap.ts";
@@ -136,5 +137,5 @@ function padToLength(bytes: Uint8Array, length: number): Uint8Array {
 }
 
 function areEqualBytes(a: Uint8Array, b: Uint8Array): boolean {
-  return Buffer.compare(a, b) === 0;
+  return compareBytes(a, b) === 0;
 }
