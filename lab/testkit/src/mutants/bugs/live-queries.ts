@@ -19,14 +19,14 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/live/hint-sources.ts",
     find: "this.#client.reader.cluster.faults.oneCorrect",
     replace: "1",
-    oracle: "L12 readers",
+    test: ["packages/client/src/live/hint-sources.test.ts", "after a change of the coordinator"],
   },
   "live-new-key-unnoticed": {
     title: "does not run a live query again when a key is added to a range that it has read",
     source: LIVE,
     file: `${REPLICA}/dependencies.ts`,
     find: "this.#byIndex.get(index)?.readersOf(key).forEach(this.#outdate);",
-    oracle: "L12 readers",
+    test: [`${REPLICA}/live-feeds.slow.test.ts`, "after each random command"],
   },
   "live-queries-not-registered-again": {
     title: "opens a further feed without the queries that exist already",
@@ -34,7 +34,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: "packages/client/src/live/hint-sources.ts",
     find: "      queries,\n",
     replace: "queries: this.#left.size > 0 ? new Map() : queries,",
-    oracle: "L12 readers",
+    test: [`${SIMULATIONS}/first-results.slow.test.ts`, "after a restart of all replicas"],
   },
   "live-late-read-counts": {
     title: "shows a push while a read is under way, whose result is older",
@@ -88,7 +88,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     file: QUERY_HINTS,
     find: "witnesses.size >= this.#oneCorrect()",
     replace: "witnesses.size >= this.#oneCorrect() - 1",
-    oracle: "S22 one state",
+    test: [SUBSCRIPTION_TESTS, "equal pushes of f"],
   },
   "live-push-below-floor": {
     title: "counts a push of a state before that of the shown result",
