@@ -58,13 +58,17 @@ async function main(plan: Plan): Promise<void> {
     };
     const update = () => write().then(untilCurrent);
 
-    const rows = [
-      await rowOf("first results", cluster, 1, () => {
-        for (const query of queries) query.subscribe(() => undefined);
-        return untilCurrent();
-      }),
-      await rowOf("an update", cluster, plan.updates, update),
-    ];
+    let stops: (() => void)[] = [];
+    const subscribe = (): Promise<void> => {
+      stops = queries.map((query) => query.subscribe(() => undefined));
+      return untilCurrent();
+    };
+
+    const rows = [await rowOf("first results since the replicas' start", cluster, 1, subscribe)];
+    rows.push(await rowOf("an update", cluster, plan.updates, update));
+    for (const stop of stops) stop();
+    await write();
+    rows.push(await rowOf("first results again", cluster, 1, subscribe));
     if (!plan.down) {
       await cluster.killAndRestart();
       rows.push(await rowOf("an update after a restart of all replicas", cluster, 1, update));

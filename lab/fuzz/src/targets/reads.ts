@@ -17,7 +17,7 @@ function readPush(input: Uint8Array): live.CountedPush | null {
 }
 
 function writePush(push: live.CountedPush): Uint8Array {
-  return reads.encodeReadReply({ client: DIGEST, id: 1, push: live.encodePush(push, push.handled) });
+  return reads.encodeReadReply({ client: DIGEST, id: 1, push: live.encodePush(push, push) });
 }
 
 const hint = { id: 1, digest: DIGEST, seq: 9, entry: 1, syncNumber: 2, patienceSeconds: 5 };
@@ -62,6 +62,7 @@ export const PARSERS: Parsers = {
   push: lenient(readPush, writePush, [
     {
       handled: 2,
+      wantsAcknowledgement: true,
       isCrowded: true,
       barrier: [7],
       hints: [{ ...hint, pieces: [{ index: 1, bytes: bytes(4) }] }],

@@ -10,7 +10,6 @@ import { defineService } from "@destiny/core/service/defining/define-service";
 import { encodeOperation, OperationKind } from "@destiny/core/service/interface/operation";
 import { encodeJson } from "@destiny/core/service/values/canonical-json";
 import { type PushFrame, ReadRefusal } from "@destiny/core/wire/clients/client-reads";
-import { PUSH_WINDOW } from "@destiny/core/wire/clients/live-messages";
 import { toHex } from "@destiny/core/wire/hex";
 import { toDigest } from "@destiny/core/wire/reader";
 import { vouchStatement } from "@destiny/core/wire/statement";
@@ -237,19 +236,21 @@ test("a feed fails after nine silent seconds", () => {
 });
 
 test.each([
-  // The first hint is not acknowledged yet.
-  { bytes: 1, window: PUSH_WINDOW.pushes - 1 },
-  { bytes: PUSH_WINDOW.bytes / 2, window: 2 },
-])("$window pushes of $bytes bytes fill the window, and acknowledgements open it", ({ bytes, window }) => {
+  // The first hint is not acknowledged yet. It and the first change follow their predecessors at once.
+  { bytes: 1, ticks: 8, window: 33 },
+  { bytes: 1, ticks: 2, window: 3 },
+  { bytes: 131_072, ticks: 8, window: 2 },
+])("$window pushes of $bytes bytes, $ticks ticks apart, fill the window until an acknowledgement", (row) => {
+  const { bytes, ticks, window } = row;
   const { seen, pushes, set, pass, relay } = scene();
   relay();
-  for (let count = 1; count <= 20; count += 1) {
+  for (let count = 1; count <= 60; count += 1) {
     set("a", `${count}`.padEnd(bytes));
-    pass(8);
+    pass(ticks);
   }
   expect(pushes).toHaveLength(window);
   relay();
-  expect(seen.hints.at(-1)?.seq).toBe(21);
+  expect(seen.hints.at(-1)?.seq).toBe(61);
 });
 
 test("only the outcomes that the client lacks travel: none for a sync, and the changed or new pages of a list", () => {

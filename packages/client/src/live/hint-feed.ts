@@ -9,7 +9,6 @@ import {
   FEED_ITEMS_MAX,
   type FeedChange,
   type Hint,
-  PUSH_WINDOW,
   QUERY_OPERATIONS_MAX,
   sizeOfAll,
 } from "@destiny/core/wire/clients/live-messages";
@@ -78,7 +77,6 @@ export class HintFeed {
   readonly #changed = new Set<number>();
   #channel: Channel | undefined;
   #carriesOutcomes = false;
-  #unacknowledged = { pushes: 0, bytes: 0 };
   /** A push is a sign of life only if the replica has had this many messages. */
   #awaitedMessages = 0;
   #silentSeconds = 0;
@@ -170,7 +168,7 @@ export class HintFeed {
       this.#silentSeconds = 0;
       this.#awaitedMessages = own.count;
     }
-    this.#countPush(sizeOfAll(bodies));
+    if (push.wantsAcknowledgement) this.#sendSoon();
     if (push.barrier.length > 0 && this.#barriersLeft > 0) {
       this.#barriersLeft -= 1;
       this.#options.orderBarrier(push.barrier);
@@ -194,13 +192,6 @@ export class HintFeed {
     return true;
   }
 
-  #countPush(bytes: number): void {
-    const sum = this.#unacknowledged;
-    sum.pushes += 1;
-    sum.bytes += bytes;
-    if (sum.pushes >= PUSH_WINDOW.pushes / 2 || sum.bytes >= PUSH_WINDOW.bytes / 2) this.#sendSoon();
-  }
-
   #sendSoon(): void {
     if (this.#willSend) return;
     this.#willSend = true;
@@ -208,7 +199,6 @@ export class HintFeed {
       this.#willSend = false;
       if (this.#isClosed) return;
       const { own, pushes, send } = this.#channel as Channel;
-      this.#unacknowledged = { pushes: 0, bytes: 0 };
       const state = { received: pushes.count, carriesOutcomes: this.#carriesOutcomes };
       do send(own.sign(encodeFeedMessage({ ...state, changes: this.#takeChanges() })));
       while (this.#changed.size > 0);

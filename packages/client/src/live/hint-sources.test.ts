@@ -67,6 +67,29 @@ test("a feed that does not open gets a substitute after two seconds", () => {
   expect([replicas(), sources.areEnough]).toEqual([[0, 1, 2], true]);
 });
 
+test.each(["no feed has opened", "the open feed is crowded"])("while %s, none gets a substitute", (state) => {
+  const { sources, openAll, replicas } = scene();
+  if (state === "the open feed is crowded") openAll(true, 1);
+  for (let second = 0; second < 5; second += 1) sources.tick();
+  expect([replicas(), sources.areEnough, sources.mayBeEnough]).toEqual([[0, 1], false, true]);
+});
+
+test("feeds may be enough until all replicas but f have failed", () => {
+  const { sources, polls } = scene();
+  const states = [0, 1, 2].map((failing) => {
+    [...polls].find(({ replica }) => replica === failing)?.done(ReadRefusal.Unavailable);
+    return sources.mayBeEnough;
+  });
+  expect(states).toEqual([true, true, false]);
+});
+
+test.each([false, true])("hints wait longer beside a crowded replica: %s", (isCrowded) => {
+  const { sources, openAll } = scene();
+  openAll(isCrowded, 1);
+  openAll(false);
+  expect(sources.graceSeconds > 0).toBe(isCrowded);
+});
+
 test.each([
   { failure: "old replicas", reasons: [ReadRefusal.Unsupported, ReadRefusal.Unsupported], cannotSync: true },
   { failure: "full rooms", reasons: [ReadRefusal.Busy, ReadRefusal.Busy], cannotSync: true },

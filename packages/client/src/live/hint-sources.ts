@@ -10,6 +10,8 @@ import type { ReceivedHint } from "./query-hints.ts";
 const POLL_SECONDS = 5;
 /** Many clients lose their feeds together, so each of them then takes one to two times this interval. */
 const CROWD_POLL_SECONDS = 15;
+/** A replica with many feeds may confirm a hint this much later than the hint's own replica expects. */
+const CROWD_GRACE_SECONDS = 4;
 /** A feed is replaced when this many reads were needed because it has not confirmed or carried an outcome. */
 const SUSPICIONS_MAX = 2;
 /** A feed that takes longer to open gets a substitute beside it. */
@@ -62,6 +64,11 @@ export class HintSources {
     return [...this.#feeds.values()].filter(({ isOpen }) => isOpen).length >= this.#needed;
   }
 
+  /** Whether f + 1 feeds are open, or are being opened at replicas that have not failed. */
+  get mayBeEnough(): boolean {
+    return [...this.#feeds.keys()].filter((replica) => !this.#failures.has(replica)).length >= this.#needed;
+  }
+
   /** Whether no sync can succeed soon, although a read may succeed or tell the reason. */
   get cannotSync(): boolean {
     if (this.areEnough) return this.#verified.length < this.#needed;
@@ -78,6 +85,11 @@ export class HintSources {
     if (!this.#isInCrowd) return POLL_SECONDS;
     const { client } = this.#client.reader.links;
     return CROWD_POLL_SECONDS * (1 + client.charCodeAt(client.length - 1) / 256);
+  }
+
+  /** The further time for which a hint waits before it causes a read. */
+  get graceSeconds(): number {
+    return [...this.#feeds.values()].some(({ isCrowded }) => isCrowded) ? CROWD_GRACE_SECONDS : 0;
   }
 
   /** Called when a query has come, has gone or has begun a sync. */
@@ -125,9 +137,10 @@ export class HintSources {
     }
   }
 
-  /** In a crowd, further feeds would add to the overload that makes them slow. */
+  /** In a crowd, further feeds would add to the overload that makes them slow. So a faster feed must deny a crowd. */
   #needsSubstitute(feed: HintFeed | undefined): boolean {
-    return feed?.isOpen === false && feed.silentSeconds > OPENING_SECONDS && !this.#isInCrowd;
+    if (feed?.isOpen !== false || feed.silentSeconds <= OPENING_SECONDS || this.#isInCrowd) return false;
+    return [...this.#feeds.values()].some(({ isOpen, isCrowded }) => isOpen && !isCrowded);
   }
 
   /** The replicas that have a feed or may get one, the best first. */

@@ -149,9 +149,9 @@ export class QueryHints {
    * A replica that has answered the sync, or has named other outcomes, for too long. It may lag or lie, or the others
    * may. Or the outcome has changed back, and the replica has not run the query in between.
    */
-  overdue(shown: Digest): ReplicaId | undefined {
+  overdue(shown: Digest, graceSeconds = 0): ReplicaId | undefined {
     for (const [replica, hints] of this.#hints) {
-      const allowed = 2 ** (this.#vainReads.get(replica) ?? 0);
+      const allowed = graceSeconds + 2 ** (this.#vainReads.get(replica) ?? 0);
       const waits = (hint: KeptHint): boolean =>
         this.#syncNumber > 0
           ? this.#counts(replica, hint)

@@ -18,7 +18,7 @@ export interface SubscriptionHost {
   oneCorrect(): number;
   readonly sources: Pick<
     HintSources,
-    "areEnough" | "cannotSync" | "pollSeconds" | "onChanged" | "replace" | "suspect"
+    "areEnough" | "cannotSync" | "pollSeconds" | "graceSeconds" | "onChanged" | "replace" | "suspect"
   >;
   readonly reads: Pick<LiveReads, "read">;
 }
@@ -80,13 +80,13 @@ export class Subscription {
 
   /** Called once a second. With `polls`, the query is read without a hint. */
   tick(polls: boolean): void {
-    const { pollSeconds } = this.#host.sources;
+    const { pollSeconds, graceSeconds } = this.#host.sources;
     this.#countSecond();
     if (!this.#mayRead) return;
     if (polls || this.hints.needsSlot || this.#syncSeconds >= pollSeconds) return void this.#read();
     // A barrier takes longer than a push, and much longer in a crowd.
     const mayBeLate = this.syncNumber === 0 || this.#syncSeconds > pollSeconds / 2;
-    const replica = mayBeLate ? this.hints.overdue(this.#shown) : undefined;
+    const replica = mayBeLate ? this.hints.overdue(this.#shown, graceSeconds) : undefined;
     if (replica !== undefined) void this.#read({ replica, isOverdue: true });
     else if (this.#isStale || this.audience.hasDemand) this.#settle();
   }

@@ -135,8 +135,9 @@ export class Subscriptions {
   #tick(): void {
     this.#setTimer();
     const sources = this.#sources;
-    // Reads that waited for an outage to end would all arrive together, and take slots.
-    this.#secondsWithoutHints = sources.areEnough || sources.isCutOff ? 0 : this.#secondsWithoutHints + 1;
+    // Reads that waited for an outage to end would all arrive together, and take slots. While many clients
+    // open their feeds, reads would only delay that.
+    this.#secondsWithoutHints = sources.mayBeEnough || sources.isCutOff ? 0 : this.#secondsWithoutHints + 1;
     const polls = this.#secondsWithoutHints >= sources.pollSeconds;
     if (polls) this.#secondsWithoutHints = 0;
     sources.tick();

@@ -133,9 +133,6 @@ export function falsePush(
   chain: MessageChain,
 ): PushFrame {
   const push = decodePush({ ...real, head: real.head.subarray(0, -DIGEST_BYTES) });
-  const { head, bodies } = encodePush(
-    { ...push, hints: change(push.hints).slice(0, FEED_ITEMS_MAX) },
-    push.handled,
-  );
+  const { head, bodies } = encodePush({ ...push, hints: change(push.hints).slice(0, FEED_ITEMS_MAX) }, push);
   return { head: chain.sign(head), bodies };
 }

@@ -148,6 +148,7 @@ export class ReadRouter {
 
   onLinkDown(peer: ReplicaId): void {
     this.unanimous?.collector?.onLinkDown(peer);
+    this.live.onLinkDown();
   }
 
   /** Called before each entry. Several slots can execute in one event, and live queries run at the end of each. */

@@ -15,8 +15,6 @@ export const LIVE_QUERY_BYTES_MAX = 4_000;
 export const QUERY_OPERATIONS_MAX = { count: 512, bytes: 262_144 } as const;
 /** The changes in one message of a client, and the hints in one push. */
 export const FEED_ITEMS_MAX = 256;
-/** A replica stops pushing when this much is not acknowledged. More would only queue up at a busy client. */
-export const PUSH_WINDOW = { pushes: 8, bytes: 262_144 } as const;
 /** In place of a digest: the query needs what only a slot gives, such as random numbers. */
 export const NEEDS_SLOT: Digest = "\0".repeat(DIGEST_BYTES);
 
@@ -167,11 +165,18 @@ export interface Push {
 }
 
 /** `handled` is the number of the client's messages so far, so that nobody can drop the last one unnoticed. */
-export type CountedPush = Push & { readonly handled: number };
+export type CountedPush = Push & {
+  readonly handled: number;
+  /** Whether the client should say how many pushes it has got. */
+  readonly wantsAcknowledgement: boolean;
+};
 
-export function encodePush({ isCrowded, barrier, hints }: Push, handled: number): PushFrame {
+export function encodePush(
+  { isCrowded, barrier, hints }: Push,
+  { handled, wantsAcknowledgement }: Omit<CountedPush, keyof Push>,
+): PushFrame {
   const out = Writer.pooled(32 + HINT_BYTES * hints.length).u48(handled);
-  numbers.write(barrier, out.u8(Number(isCrowded)));
+  numbers.write(barrier, out.u8(Number(wantsAcknowledgement)).u8(Number(isCrowded)));
   out.u32(hints.length);
   const bodies: Uint8Array[] = [];
   for (const { id, digest, seq, entry, syncNumber, patienceSeconds, pieces } of hints) {
@@ -196,6 +201,7 @@ export function decodePush({ head, bodies }: PushFrame): CountedPush {
   };
   const push = {
     handled: input.u48(),
+    wantsAcknowledgement: input.flag(),
     isCrowded: input.flag(),
     barrier: numbers.read(input),
     hints: Array.from({ length: input.count(FEED_ITEMS_MAX, HINT_BYTES) }, () => ({

@@ -427,7 +427,7 @@ test("a run that serves the crowds of many accounts counts once", () => {
   pass(100);
   for (let count = 1; count <= 20; count += 1) {
     write("a", `${count}`);
-    pass(2);
+    pass(5);
   }
   settle();
   expect(watchers.map(({ texts }) => texts.length)).toEqual(watchers.map(() => 20 * copies));

@@ -16,14 +16,13 @@ import {
   encodePush,
   FEED_ITEMS_MAX,
   type FeedMessage,
-  PUSH_WINDOW,
   type Push,
-  sizeOfAll,
 } from "../../../wire/clients/live-messages.ts";
 import { unlessMalformed } from "../../../wire/reader.ts";
 import type { Hash } from "../../../wire/value.ts";
 import type { ClientRead } from "../../base/read-source.ts";
 import type { Feed, Outlet } from "./feed.ts";
+import { LIVE_LIMITS } from "./limits.ts";
 import type { LiveFeeds } from "./live-feeds.ts";
 
 const UNSIGNED = new Uint8Array(0);
@@ -124,6 +123,8 @@ class Stream implements Outlet {
   /** The sizes of the pushes that the client has not acknowledged, oldest first. */
   readonly #unread: number[] = [];
   unreadBytes = 0;
+  /** What was pushed since the last request for an acknowledgement. */
+  #unaskedBytes = 0;
 
   constructor(mac: Mac, push: NonNullable<ClientRead["push"]>, end: Outlet["end"]) {
     this.#sent = new MessageChain(mac, "replica");
@@ -134,14 +135,16 @@ class Stream implements Outlet {
 
   /** A client's first message shows that it has the offer. */
   get isReady(): boolean {
-    const hasRoom = this.#unread.length < PUSH_WINDOW.pushes && this.unreadBytes < PUSH_WINDOW.bytes;
-    return hasRoom && this.#received.count > 0;
+    return this.unreadBytes < LIVE_LIMITS.windowBytes && this.#received.count > 0;
   }
 
-  prepare(push: Push): () => void {
-    const { head, bodies } = encodePush(push, this.#received.count);
+  prepare(push: Push, isFrequent: boolean): () => void {
+    const { windowBytes, pushBytesMin, frequentPushBytesMin } = LIVE_LIMITS;
+    const size = Math.max(sizeOfPieces(push), isFrequent ? frequentPushBytesMin : pushBytesMin);
+    const wantsAcknowledgement = this.#unaskedBytes + size >= windowBytes / 2;
+    this.#unaskedBytes = wantsAcknowledgement ? 0 : this.#unaskedBytes + size;
+    const { head, bodies } = encodePush(push, { handled: this.#received.count, wantsAcknowledgement });
     const frame = { head: this.#sent.sign(head), bodies };
-    const size = sizeOfAll(bodies);
     this.#unread.push(size);
     this.unreadBytes += size;
     return () => this.#push(frame);
@@ -156,4 +159,10 @@ class Stream implements Outlet {
     while (this.#unread.length > stillUnread) this.unreadBytes -= this.#unread.shift() ?? 0;
     return message;
   }
+}
+
+function sizeOfPieces({ hints }: Push): number {
+  let size = 0;
+  for (const { pieces } of hints) for (const { bytes } of pieces) size += bytes.length;
+  return size;
 }

@@ -1,7 +1,7 @@
 import type { Digest } from "../../../kernel/ids.ts";
 import type { Rooms } from "../../../wire/clients/accounts.ts";
 import type { ReadRefusal } from "../../../wire/clients/client-reads.ts";
-import { type Hint, PUSH_WINDOW, type Push } from "../../../wire/clients/live-messages.ts";
+import type { Hint, Push } from "../../../wire/clients/live-messages.ts";
 import type { OrderPosition } from "../../base/order-position.ts";
 import { LIVE_LIMITS } from "./limits.ts";
 import type { Watcher } from "./live-runs.ts";
@@ -11,13 +11,13 @@ import type { Piece, SharedResult } from "./shared-results.ts";
 export interface Outlet {
   /** Whether the client takes a further push now. */
   readonly isReady: boolean;
-  /** The bytes of the pushes that the client has not acknowledged. */
+  /** What the pushes count in the window that the client has not acknowledged. */
   readonly unreadBytes: number;
   readonly hintsMax: number;
   /** Whether the client accepts the long silences of a replica with many feeds. */
   readonly waitsLong: boolean;
   /** Counts the push as sent, and returns the function that sends it. */
-  prepare(push: Push): () => void;
+  prepare(push: Push, isFrequent: boolean): () => void;
   /** The replica has ended the feed. */
   end(reason: ReadRefusal): void;
 }
@@ -151,7 +151,7 @@ export class Feed {
       const pieces = isHolder ? missingPieces(update, query.held) : [];
       const added = pieces.reduce((sum, { bytes }) => sum + bytes.length, 0);
       if (hints.length + untold.length > this.outlet.hintsMax) break;
-      if (size > 0 && size + added > PUSH_WINDOW.bytes) break;
+      if (size > 0 && size + added > LIVE_LIMITS.windowBytes) break;
       size += added;
       hints.push(...this.#take(query, pieces));
     }

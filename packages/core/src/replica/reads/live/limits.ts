@@ -19,7 +19,7 @@ export const LIVE_LIMITS = {
   /** An account's further watchers of one operation have a pace of their own, and so have a user's. */
   sharedPlaces: 16,
   /** The work of sending one result, and the bytes that add a unit to it. */
-  messageUnits: 20,
+  messageUnits: 80,
   sentBytesPerUnit: 512,
   /** After this much work for runs, and this many answers, the replica does other work during the pause. */
   unitsAtOnce: 1_500,
@@ -32,10 +32,17 @@ export const LIVE_LIMITS = {
   longWaitTicks: 300,
   /** A feed ends if its window has been full for this many ticks, beside the time of its bytes on the slowest link. */
   unreadTicks: 1_200,
+  /** A feed gets no further push while this many bytes are not acknowledged. */
+  windowBytes: 262_144,
+  /** The least that a push counts in the window, so that acknowledgements are rare. */
+  pushBytesMin: 4_096,
+  /** The same for a push within so many ticks of the last, so that no queue grows at a busy client. */
+  frequentPushBytesMin: 65_536,
+  frequentTicks: 5,
   /** The earlier hints of a query that wait for a feed which carries no outcomes. */
   skippedHints: 15,
-  /** A barrier for syncs is ordered if its poll takes this many ticks. */
-  pollTicks: 8,
+  /** A barrier for syncs is ordered if its poll takes this many ticks, or if a link is down. */
+  pollTicks: 40,
   /** After this many ticks without that barrier, twice as many clients are asked to order it, up to the limit. */
   orderTicks: 20,
   orderingClientsMax: 16,

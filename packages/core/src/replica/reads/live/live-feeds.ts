@@ -131,6 +131,10 @@ export class LiveFeeds {
     else if (this.#feeds.size > 0) this.#changedKeys.add(key);
   }
 
+  onLinkDown(): void {
+    this.#barriers.onLinkDown();
+  }
+
   /** Called after each executed entry. */
   onExecuted({ value }: Pick<Delivery, "value">): void {
     if (this.#barriers.awaitsRequest) this.#barriers.onExecuted(requestsOf(value, this.#options.hash));
@@ -182,7 +186,8 @@ export class LiveFeeds {
   }
 
   #preparePush(feed: Feed): () => void {
-    const send = feed.outlet.prepare(feed.takePush(this.isCrowded));
+    const isFrequent = this.#ticks - feed.since < LIVE_LIMITS.frequentTicks;
+    const send = feed.outlet.prepare(feed.takePush(this.isCrowded), isFrequent);
     feed.since = this.#ticks;
     if (feed.hasNews) this.#due.add(feed);
     return send;

@@ -74,6 +74,11 @@ export class SyncBarriers {
     search.isFound ||= requests.some((request) => numbersOfBarrier(request).includes(secret));
   }
 
+  /** No poll ends without that peer. */
+  onLinkDown(): void {
+    this.#arePollsLate = true;
+  }
+
   /** Must be called between entries. */
   proceed(): void {
     if (this.#search?.isFound === true) this.#finish(this.#search);
