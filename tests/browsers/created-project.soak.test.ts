@@ -8,6 +8,18 @@ import { LocalCluster } from "@destiny/operator/local/local-cluster";
 import type { Browser, Page } from "playwright-core";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { openBrowser } from "../support/browsers/browser.ts";
+import {
+  bidTooLate,
+  CLOSE_NOW,
+  enterWrongValues,
+  findOldest,
+  HELD,
+  press,
+  sees,
+  seesOutageEverywhere,
+  submit,
+  typeDuringUpload,
+} from "../support/browsers/created-page.ts";
 import { filesWith } from "../support/files-with.ts";
 import { BLOCKS, commandsOf, patternOf, shownIn } from "../support/manual/manual-blocks.ts";
 import { withTestPorts } from "../support/manual/manual-project.ts";
@@ -23,6 +35,7 @@ const SITE = withTestPorts("http://localhost:4173");
 const MANUAL = "docs/sign-in.md";
 /** The user whom the manual revokes. */
 const SUBJECT = "248289761001";
+const OUTAGE = "The service cannot be reached at the moment. This page keeps trying.";
 const folder = mkdtempSync(join(tmpdir(), "destiny-create-"));
 const project = join(folder, "a clone");
 const shell = (line: string, place = project): Promise<string> => run(place, "sh", "-ec", line);
@@ -81,21 +94,6 @@ async function open(url: string): Promise<Page> {
   return page;
 }
 
-async function sees(page: Page, text: string, picture?: string): Promise<void> {
-  await page.getByText(text).first().waitFor();
-  const pictures = process.env["DESTINY_PICTURES"];
-  if (pictures && picture) await page.screenshot({ path: join(pictures, `${picture}.png`), fullPage: true });
-}
-
-async function submit(page: Page, label: string, value: string): Promise<void> {
-  await page.getByLabel(label).fill(value);
-  await page.locator("form", { hasText: label }).locator("button").click();
-}
-
-function press(page: Page, name: string): Promise<void> {
-  return page.getByRole("button", { name, exact: true }).click();
-}
-
 /** Signs in under `npm run dev`, with all roles except one. */
 async function signIn(url: string, name: string, lacking: string): Promise<Page> {
   const page = await open(url);
@@ -112,13 +110,13 @@ async function signIn(url: string, name: string, lacking: string): Promise<Page>
 const READER = `import { connect } from "destiny";
 import tenders from "./service/tenders.ts";
 const db = await connect(".destiny/cluster", { key: ".destiny/acme.key" });
-const { seq } = await tenders(db).newest().withSlot();
-for (let count = 0; count < 20; count += 1) await tenders(db).newest();
-console.log(String((await tenders(db).newest().withSlot()).seq - seq));
+const { seq } = await tenders(db).newest({}).withSlot();
+for (let count = 0; count < 20; count += 1) await tenders(db).newest({});
+console.log(String((await tenders(db).newest({}).withSlot()).seq - seq));
 await db.close();`;
 
 test("the project's test passes, its versions are exact, and it is never overwritten", async () => {
-  expect(await shell("npm test")).toContain("pass 3");
+  expect(await shell("npm test")).toContain("pass 4");
   const { dependencies, devDependencies } = JSON.parse(read("package.json"));
   for (const version of Object.values({ ...dependencies, ...devDependencies }))
     expect(version).toMatch(/^(\d+\.\d+\.\d+|file:vendor\/.*)$/);
@@ -136,7 +134,11 @@ async function checkOnlyRelays(output: string): Promise<void> {
   const { gateways } = (await (await fetch(`${SITE}/@destiny/dev`)).json()) as { gateways: string[] };
   const statusOf = async (base: string | undefined, line: string, headers = {}): Promise<number> => {
     const [method = "", path] = line.split(" ");
-    const { status, body } = await fetch(`${base}${path}`, { method, headers });
+    const { status, body } = await fetch(`${base}${path}`, {
+      method,
+      headers,
+      body: method === "POST" ? "{}" : null,
+    });
     await body?.cancel();
     return status;
   };
@@ -178,12 +180,23 @@ async function tenderAndBid(acme: Page, globex: Page, initech: Page): Promise<vo
     expect.poll(() => page.locator("li b").allTextContents(), { timeout: 90_000 });
   await pricesAt(globex).toEqual(["7,391,846,205", "sealed"]);
   await pricesAt(initech).toEqual(["sealed", "8,264,915,730"]);
-  await sees(globex, "globex (your bid)", "bidder");
+  await sees(globex, "globex (your organisation)", "bidder");
   expect(await globex.getByLabel("Your price").count()).toBe(0);
   const [receipt] = await Promise.all([globex.waitForEvent("download"), press(globex, "Download receipt")]);
   const verify = `node_modules/.bin/destiny verify ${await receipt.path()} --connect .destiny/cluster/client.json`;
   expect(await shell(verify)).toContain("7391846205");
-  await acme.locator("li", { hasText: "globex" }).getByRole("button").click();
+}
+
+/** Calls a command from a terminal as `npm run dev` advises, with all roles. */
+function call(dev: Program, name: string, argument: unknown): Promise<string> {
+  const asUser = /With all roles: +npx (.*)/.exec(dev.output)?.[1] ?? "";
+  return shell(`node_modules/.bin/${asUser.replace("NAME JSON", `${name} '${JSON.stringify(argument)}'`)}`);
+}
+
+async function awardAfterClosing(dev: Program, acme: Page, initech: Page): Promise<void> {
+  expect(await acme.getByRole("button", { name: "Award" }).count()).toBe(0);
+  await call(dev, "closeNow", "00000001");
+  await press(acme.locator("li", { hasText: "globex" }), "Award");
   await sees(initech, "wins", "awarded");
 }
 
@@ -235,6 +248,9 @@ async function checkSecrets(acme: Page, initech: Page): Promise<void> {
 }
 
 test("three organisations tender and bid in secret, edits apply, and keys stay here", async () => {
+  edit("service/buying.ts", "eraseContact:", `${CLOSE_NOW} eraseContact:`);
+  edit("web/bids.tsx", "await tenders(db).bid(", `${HELD} $&`);
+  edit("web/new-tender.tsx", "await tenders(db).open(", `${HELD} $&`);
   const dev = await startDev(SITE);
   const shown = BLOCKS.find(({ source }) => source.startsWith("Your page:"))?.source;
   expect(dev.output.replace(SITE, "http://localhost:5173")).toMatch(patternOf(`…\n${shown}…\n`));
@@ -255,16 +271,21 @@ test("three organisations tender and bid in secret, edits apply, and keys stay h
   expect(await globex.locator("h1").textContent()).toBe("Sealed tenders");
   await checkOnlyRelays(dev.output);
   await tenderAndBid(acme, globex, initech);
+  await awardAfterClosing(dev, acme, initech);
   await checkSecrets(acme, initech);
-  const asUser = /With all roles: +npx (.*)/.exec(dev.output)?.[1] ?? "";
-  await shell(`node_modules/.bin/${asUser.replace("NAME JSON", `open '{"title":"A tug","minutes":60}'`)}`);
+  await call(dev, "open", { title: "A tug", minutes: 60 });
   await sees(globex, "A tug");
   await callOnLivePage(dev.output);
   await sees(globex, "A barge");
   await globex.getByLabel("Your price").first().fill("9007199254740992");
   await globex.getByLabel("Your price").first().press("Enter");
-  await globex.getByRole("alert").waitFor();
-  await sees(globex, "A barge", "refused");
+  await sees(globex, "A price is a whole number", "refused");
+  await enterWrongValues(acme);
+  await typeDuringUpload(acme);
+  const colleague = await signIn(`${SITE}/?as=globex`, "Gil", "buyer");
+  const bidders = { buyer: acme, seller: globex, colleague, rival: initech };
+  await bidTooLate(bidders, () => call(dev, "closeNow", "00000004"));
+  await colleague.close();
 
   edit("service/bidding.ts", "{ command, query }", "{ command, query, Json }");
   await printed(dev, 'write import type { Json } from "destiny"');
@@ -340,11 +361,29 @@ async function logIn(name: string): Promise<Page> {
   return page;
 }
 
+/** Two of the four replicas stand still, so the page connects and gets no list. */
+async function reloadWithoutQuorum(page: Page): Promise<void> {
+  const paused = [2, 3].flatMap((id) => processesWith(join(project, `.destiny/cluster/replica-${id}`)));
+  expect(paused.length).toBeGreaterThanOrEqual(2);
+  for (const pid of paused) process.kill(pid, "SIGSTOP");
+  try {
+    await page.reload();
+    await sees(page, "The service cannot be reached", "reloaded");
+    expect(await page.getByText(/Loading|Connecting/).count()).toBe(0);
+  } finally {
+    for (const pid of paused) process.kill(pid, "SIGCONT");
+  }
+  await sees(page, "Lot 7");
+  await page.getByText("cannot be reached").waitFor({ state: "detached" });
+  await page.close();
+}
+
 test("a restart takes a new port and organisation, and the manual takes the page to production", async () => {
   const site = withTestPorts("http://localhost:7080");
   edit("package.json", "initech", "initech umbrella");
   const dev = await startDev(site);
-  await sees(await signIn(`${site}/?as=umbrella`, "Uma", "buyer"), "Wanted: 40 pallets", "restarted");
+  const umbrella = await signIn(`${site}/?as=umbrella`, "Uma", "buyer");
+  await sees(umbrella, "Wanted: 40 pallets", "restarted");
 
   const type = await prepareManual();
   await type("destiny gateway");
@@ -362,10 +401,20 @@ test("a restart takes a new port and organisation, and the manual takes the page
   await leaver.getByRole("button", { name: "Sign in" }).waitFor();
   await sees(leaver, "revoked", "built-revoked");
 
+  for (let lot = 1; lot <= 7; lot += 1)
+    await submit(page, "What do you want", `Lot ${lot}`).then(() => sees(page, "Invite bids"));
+  await findOldest(page, 12);
+  await reloadWithoutQuorum(umbrella);
+
   await page.emulateMedia({ colorScheme: "dark" });
   await page.setViewportSize({ width: 390, height: 700 });
   await stop(dev);
   await submit(page, "What do you want", "A crane");
-  await sees(page, "may be out of date");
+  await seesOutageEverywhere(page);
   await sees(page, "does not answer", "built-stopped-cluster");
+  await page.reload();
+  for (const each of [page, await logIn("gus")]) {
+    await sees(each, "cannot be reached", "built-reloaded");
+    expect(await each.getByRole("alert").textContent()).toBe(OUTAGE);
+  }
 });

@@ -82,7 +82,7 @@ test("a fifth organisation joins, and a founder leaves", { timeout: 1_800_000 },
   await page.run("Prepare now");
   await page.run("An organisation joins");
   await page.run("An organisation leaves");
-  const call = "npx destiny call newest --dir keys";
+  const call = "npx destiny call newest {} --dir keys";
   expect(await page.type("admin4", call)).toContain("40 pallets");
   await expect(page.type("admin3", call)).rejects.toThrow("ended with");
 });
@@ -129,7 +129,7 @@ async function checkInstallation(page: FoundingPage): Promise<void> {
 async function checkRights(page: FoundingPage): Promise<void> {
   const destiny = (words: string): Promise<string> => page.type("admin0", `npx destiny ${words} --dir keys`);
   const keyOf = (i: number, name: string): string => `--key ${join(page.project(`admin${i}`), "keys", name)}`;
-  expect(await destiny(`call newest ${keyOf(1, "client.key")}`)).toMatch(/"buyer": ?"org0"/);
+  expect(await destiny(`call newest {} ${keyOf(1, "client.key")}`)).toMatch(/"buyer": ?"org0"/);
 
   // A change needs the approvals of two administrators.
   const program = "--program service/tenders.ts";

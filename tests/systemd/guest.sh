@@ -56,7 +56,7 @@ boot_1() {
 boot_2() {
   journalctl --no-pager --boot -1 -u destiny@replica | tail -n 8 | tee /dev/stderr | grep "Deactivated successfully"
   wait_for all_work
-  call newest | grep "before the reboot"
+  call newest {} | grep "before the reboot"
 
   echo "== The timer makes up for a missed backup"
   systemctl is-active destiny-export.timer
@@ -74,7 +74,7 @@ boot_2() {
 
 boot_3() {
   wait_for all_work
-  call newest | grep "before the reset"
+  call newest {} | grep "before the reset"
 
   echo "== A second installation restarts the replica"
   node_modules/.bin/destiny install --program $program

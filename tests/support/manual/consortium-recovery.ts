@@ -82,7 +82,7 @@ class Staff {
   }
 
   async expectTenders(...titles: readonly string[]): Promise<void> {
-    const found = (await this.destiny("call newest --dir keys")).matchAll(/"title": ?"(.*?)"/g);
+    const found = (await this.destiny("call newest {} --dir keys")).matchAll(/"title": ?"(.*?)"/g);
     expect.soft([...found].map(([, title]) => title).reverse()).toEqual(titles);
   }
 }
@@ -130,7 +130,7 @@ class Thief {
   async attempts(): Promise<string[]> {
     return [
       await this.forge("issuer.key"),
-      await this.#attempt("call newest --key gateway.key"),
+      await this.#attempt("call newest {} --key gateway.key"),
       // Without a listed client's key, the command would give up before it asks a replica.
       await this.#attempt(`export --key auditor.key --client-key client.key --out ${Date.now()}.export`),
     ];

@@ -32,8 +32,10 @@ export function withSystem(plan: Plan, use: (system: System) => Promise<void>): 
       killMember: () => cluster.killLastReplica(),
       async watch(onResult) {
         const db = await connectPage(site, await site.signIn(`user ${users++}`, ["seller"]));
-        const newest = Object(db.live(tenders)).newest();
-        await follow<{ title: string }[]>(newest, ([first]) => onResult(numberIn(first?.title)));
+        const newest = Object(db.live(tenders)).newest({ limit: 10 });
+        await follow<{ entries: { title: string }[] }>(newest, ({ entries }) =>
+          onResult(numberIn(entries[0]?.title)),
+        );
         return () => db.close();
       },
       watchInChromium: (onResult, picture) =>

@@ -2,7 +2,10 @@ import { command, internal } from "destiny";
 import { z } from "zod";
 import { contact, model, terms, title } from "./model.ts";
 
-const minutes = z.number().positive().max(10_000);
+const minutes = z
+  .number()
+  .positive("A tender needs more than 0 minutes.")
+  .max(10_080, "A tender can stay open for one week, which is 10,080 minutes.");
 
 export const buying = model.part({
   commands: {
@@ -30,10 +33,10 @@ export const buying = model.part({
       ({ tenders }, { id, bidder }, { callerName }) => {
         const tender = tenders.get(id);
         if (tender?.buyer !== callerName) throw new Error("This is not your tender.");
-        if (tender.winner) throw new Error("This tender is already awarded.");
+        if (tender.isOpen) throw new Error("You can award this tender only after it has closed.");
+        if (tender.winner) throw new Error(`This tender is already awarded to ${tender.winner}.`);
         if (!tender.bids.some((bid) => bid.bidder === bidder)) throw new Error(`${bidder} has not bid.`);
         tender.winner = bidder;
-        tender.isOpen = false;
       },
     ),
 

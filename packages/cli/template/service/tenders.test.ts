@@ -14,24 +14,26 @@ function begin() {
   return { tested, acme, globex, initech, priceFor };
 }
 
-test("only buyer and bidder read a price, and the buyer awards", async () => {
-  const { acme, globex, initech, priceFor } = begin();
+test("only buyer and bidder read a price, and the buyer awards after closing", async () => {
+  const { tested, acme, globex, initech, priceFor } = begin();
   const id = await acme.open({ title: "40 pallets", minutes: 1 });
   await globex.bid({ id, price: await priceFor(id) });
 
-  const [{ price }] = (await initech.newest())[0].bids;
+  const [{ price }] = (await initech.newest({})).entries[0].bids;
   assert.equal(await sealingOf(acme).open(Price, price, { entry: id }), 900);
   await assert.rejects(sealingOf(initech).open(Price, price, { entry: id }), { code: "FORBIDDEN" });
 
   assert.deepEqual((await globex.ownBid({ id })).price, price);
-  await assert.rejects(initech.ownBid({ id }), /have not bid/);
+  await assert.rejects(initech.ownBid({ id }), /has not bid/);
 
+  await assert.rejects(acme.award({ id, bidder: "globex" }), /only after it has closed/);
+  tested.advance(60_000);
   await assert.rejects(initech.award({ id, bidder: "globex" }), /not your tender/);
   await acme.award({ id, bidder: "globex" });
-  assert.equal((await globex.newest())[0].winner, "globex");
+  assert.equal((await globex.newest({})).entries[0].winner, "globex");
 });
 
-test("a bid needs a seller, the right readers and an open tender", async () => {
+test("an organisation bids once, by a seller, for the right readers and in time", async () => {
   const { tested, acme, globex, priceFor } = begin();
   const id = await acme.open({ title: "A crane", minutes: 1 });
   const price = await priceFor(id);
@@ -39,8 +41,21 @@ test("a bid needs a seller, the right readers and an open tender", async () => {
 
   await assert.rejects(acme.bid({ id, price }), /needs the role "seller"/);
   await assert.rejects(globex.bid({ id, price: hidden }), /must be for acme/);
+  await globex.bid({ id, price });
+  await assert.rejects(globex.bid({ id, price }), /Somebody at globex has already bid/);
   tested.advance(60_000);
-  await assert.rejects(globex.bid({ id, price }), /not open/);
+  await assert.rejects(globex.bid({ id, price }), /has closed/);
+});
+
+test("the list has pages, and finds a title in any letter case", async () => {
+  const { acme } = begin();
+  for (const title of ["A Crane", "A tug", "Two cranes"]) await acme.open({ title, minutes: 1 });
+  const titlesOf = (page: { entries: { title: string }[] }) => page.entries.map(({ title }) => title);
+
+  const first = await acme.newest({ limit: 2 });
+  assert.deepEqual(titlesOf(first), ["Two cranes", "A tug"]);
+  assert.deepEqual(titlesOf(await acme.newest({ after: first.next })), ["A Crane"]);
+  assert.deepEqual(titlesOf(await acme.newest({ search: "CRANE" })), ["Two cranes", "A Crane"]);
 });
 
 test("the buyer erases the contact person", async () => {

@@ -9,7 +9,7 @@ export function App({ session }: { session: SignIn }) {
   return (
     <>
       {error && <p role="alert">{error.message}</p>}
-      {status === "loading" && <p>Connecting…</p>}
+      {status === "loading" && !error && <p>Connecting…</p>}
       {status === "signed-out" && (
         <section className="account">
           <p>Use your organisation's login to see the tenders.</p>

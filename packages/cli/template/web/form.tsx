@@ -1,33 +1,56 @@
-import { DestinyError } from "destiny/browser";
-import { type ReactNode, type SubmitEvent, useState, useTransition } from "react";
+import { type Connection, DestinyError } from "destiny/browser";
+import { type ReactNode, type SubmitEvent, useState } from "react";
 
-type Props = { button: string; send: (fields: FormData) => Promise<unknown>; children?: ReactNode };
+type Props = {
+  button: string;
+  send: (fields: FormData) => Promise<unknown>;
+  /** Use this in place of `condition && <Form />`, which would remove an error together with the form. */
+  isOffered?: boolean;
+  /** For a command: the form also waits until this connection's live queries show it. */
+  shownBy?: Connection;
+  children?: ReactNode;
+};
 
 /** A form that waits for a call, and shows the call's error. */
-export function Form({ button, send, children }: Props) {
+export function Form({ button, send, isOffered = true, shownBy, children }: Props) {
   const [error, setError] = useState<Error>();
-  const [isPending, start] = useTransition();
+  const [isPending, setPending] = useState(false);
 
-  function submit(event: SubmitEvent<HTMLFormElement>) {
+  async function submit(event: SubmitEvent<HTMLFormElement>) {
     event.preventDefault();
     const form = event.currentTarget;
+    const sent = new Map([...form.querySelectorAll("input")].map((input) => [input, input.value]));
     setError(undefined);
-    start(() => send(new FormData(form)).then(() => form.reset(), setError));
+    setPending(true);
+    try {
+      await send(new FormData(form));
+      // The command has succeeded, even if an outage begins now.
+      await shownBy?.catchUp().catch(() => undefined);
+      // What the user has typed meanwhile stays.
+      for (const [input, value] of sent) if (input.value === value) input.value = input.defaultValue;
+    } catch (error) {
+      setError(error as Error);
+    }
+    setPending(false);
   }
 
+  const alert = error && <p role="alert">{describe(error)}</p>;
+  if (!isOffered && !isPending) return alert;
   return (
     <form onSubmit={submit}>
       {children}
       <button type="submit" className={children ? undefined : "quiet"} disabled={isPending}>
         {isPending ? "Waiting…" : button}
       </button>
-      {error && <p role="alert">{describe(error)}</p>}
+      {alert}
     </form>
   );
 }
 
 function describe(error: Error) {
-  return error instanceof DestinyError && error.code === "TIMEOUT"
-    ? "The cluster does not answer. The call may still take effect, so check before you repeat it."
-    : error.message;
+  if (!(error instanceof DestinyError)) return error.message;
+  if (error.code !== "TIMEOUT" && error.code !== "UNREACHABLE") return error.issue?.message ?? error.message;
+  return error.mayHaveExecuted
+    ? "The service does not answer. This may still take effect, so check before you repeat it."
+    : "The service does not answer, and nothing has changed. Try again later.";
 }

@@ -5,7 +5,7 @@ import { createRoot } from "react-dom/client";
 import { App } from "./app.tsx";
 
 const root = createRoot(document.getElementById("root") as HTMLElement);
-const timeoutMillis = 10_000;
+const options = { timeoutMillis: 10_000, onWarning: console.warn };
 
 function show(content: ReactNode, links?: ReactNode) {
   root.render(
@@ -33,7 +33,7 @@ async function showForDevelopment() {
       {name}
     </a>
   ));
-  show(<App session={openSignIn(cluster, { gateway: signIn[chosen], gateways, timeoutMillis })} />, links);
+  show(<App session={openSignIn(cluster, { gateway: signIn[chosen], gateways, ...options })} />, links);
 }
 
 const gateway = import.meta.env.VITE_GATEWAY;
@@ -44,7 +44,7 @@ if (import.meta.env.DEV) {
     show(<p role="alert">The development server has stopped. Start it with npm run dev.</p>),
   );
 } else if (gateway) {
-  show(<App session={openSignIn("client.json", { gateway, timeoutMillis })} />);
+  show(<App session={openSignIn("client.json", { gateway, ...options })} />);
 } else {
   show(<p role="alert">This page was built without VITE_GATEWAY: see README.md.</p>);
 }

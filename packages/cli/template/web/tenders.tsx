@@ -2,66 +2,42 @@ import type { Connection, SignedInUser } from "destiny/browser";
 import { useState, useSyncExternalStore } from "react";
 import tenders from "../service/tenders.ts";
 import { Form } from "./form.tsx";
+import { NewTender } from "./new-tender.tsx";
 import { Readers } from "./readers.tsx";
 import { TenderCard } from "./tender-card.tsx";
 
+const OUTAGE = "The service cannot be reached, so this page may be out of date. It keeps trying.";
+const EMPTY = "No tenders yet. A buyer invites bids, and the sellers of other organisations bid.";
+
 /** The roles only decide which forms appear. The replicas check them for each call. */
 export function Tenders({ db, user }: { db: Connection; user: SignedInUser }) {
-  // A live query: React renders again whenever anybody's command changes the result.
-  const newest = db.live(tenders).newest();
-  const { status, value, error, isStale } = useSyncExternalStore(newest.subscribe, newest.getSnapshot);
+  const [search, setSearch] = useState("");
+  // A live list: React renders again whenever anybody's command changes one of its pages.
+  const list = db.livePages(tenders).newest({ search, limit: 10 });
+  const { value, error, isStale } = useSyncExternalStore(list.subscribe, list.getSnapshot);
+  // While a new search loads, the last list stays, and with it what the user has typed into its forms.
+  const [shown, setShown] = useState(value);
+  if (value && value !== shown) setShown(value);
 
   return (
     <>
+      {isStale && <p role="status">{OUTAGE}</p>}
       {user.roles.includes("buyer") && <NewTender db={db} />}
-      {isStale && <p role="status">The cluster cannot be reached, so this list may be out of date.</p>}
-      {status === "loading" && <p>Loading…</p>}
+      <input
+        type="search"
+        aria-label="Search by title"
+        placeholder="Search by title"
+        maxLength={80}
+        onChange={(event) => setSearch(event.target.value)}
+      />
       {error && <p role="alert">{error.message}</p>}
-      {value?.length === 0 && (
-        <p>No tenders yet. A buyer invites bids, and the sellers of other organisations bid.</p>
-      )}
-      {value?.map((tender) => (
+      {!shown && !error && !isStale && <p>Loading…</p>}
+      {value?.entries.length === 0 && !value.more && <p>{search ? "No title has this text." : EMPTY}</p>}
+      {shown?.entries.map((tender) => (
         <TenderCard key={tender.id} db={db} user={user} tender={tender} />
       ))}
+      <Form button="Show more" send={list.loadMore} isOffered={value?.more === true} />
       <Readers />
     </>
-  );
-}
-
-function NewTender({ db }: { db: Connection }) {
-  const [progress, onProgress] = useState<{ bytes: number; total: number }>();
-
-  async function open(fields: FormData) {
-    const file = fields.get("terms") as File;
-    const person = String(fields.get("contact")).trim();
-    if (file.name && file.type !== "application/pdf") throw new Error(`${file.name} is not a PDF file.`);
-    // The bytes go to the replicas first, and the command gets only their references.
-    const [terms, contact] = await Promise.all([
-      file.name ? db.upload(file, { onProgress }).finally(() => onProgress(undefined)) : undefined,
-      person ? db.upload(person) : undefined,
-    ]);
-    const title = String(fields.get("title"));
-    const minutes = Number(fields.get("minutes"));
-    await tenders(db).open({ title, minutes, terms, contact });
-  }
-
-  return (
-    <section>
-      <Form button="Invite bids" send={open}>
-        <label className="long">
-          What do you want to buy? <input name="title" placeholder="40 pallets" maxLength={80} required />
-        </label>
-        <label className="short">
-          Minutes <input name="minutes" type="number" step="any" defaultValue={2} required />
-        </label>
-        <label>
-          Contact person (optional) <input name="contact" maxLength={200} />
-        </label>
-        <label>
-          Terms as PDF (optional) <input name="terms" type="file" accept="application/pdf" />
-        </label>
-      </Form>
-      {progress && <progress value={progress.bytes} max={progress.total} />}
-    </section>
   );
 }
