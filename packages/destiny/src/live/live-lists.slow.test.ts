@@ -54,6 +54,7 @@ const board = defineService({
       const page = rows.page(range);
       return { ...page, entries: page.entries.map(([id]) => id) };
     }),
+    forAnyone: query({ anyone: true, argument: Page }, ({ rows }, range) => rows.page(range)),
     noUntil: query(Page.omit({ until: true }), ({ rows }, range) => rows.page(range)),
     noNull: query(Page.extend({ until: z.string().optional() }), ({ rows }, range) => rows.page(range)),
     size: query(Page, ({ rows }) => rows.size),
@@ -229,6 +230,7 @@ test("only queries that take a range and return its page are lists, and equal ca
   expectTypeOf(lists.byKey()).toEqualTypeOf<LiveList<Entry>>();
   expectTypeOf(lists.ids({ prefix: "0" })).toEqualTypeOf<LiveList<string>>();
   expectTypeOf(lists.ids).parameters.toEqualTypeOf<[{ prefix: string; limit?: number | undefined }]>();
+  expectTypeOf(lists.forAnyone({ limit: 2 })).toEqualTypeOf<LiveList<Entry>>();
   expectTypeOf(lists).not.toHaveProperty("size");
   expectTypeOf(lists.noUntil).toBeString();
   expectTypeOf(lists.noNull).toBeString();

@@ -61,7 +61,8 @@ export type LiveLists<Queries> = {
   readonly [Name in keyof Queries & string as "span" extends keyof Answer<Queries[Name]>
     ? Name
     : never]: ListOf<
-    NonNullable<Arguments<Queries[Name]>[0]>,
+    // `NonNullable` would leave `keyof` unresolved for a query with roles, whose argument is in `NoInfer`.
+    Exclude<Arguments<Queries[Name]>[0], undefined>,
     Answer<Queries[Name]> extends { readonly entries: readonly (infer Entry)[] } ? Entry : never
   >;
 };
