@@ -242,6 +242,13 @@ test("a package finds the same process and paths on every machine", () => {
   ]);
 });
 
+test("a package loads that patches Intl.DurationFormat where it finds a prototype, as the polyfill of Temporal does", () => {
+  const library = `"use strict";
+    if (Intl.DurationFormat?.prototype) Intl.DurationFormat.prototype.format = () => "patched";
+    module.exports = "loaded";`;
+  expect(serviceOf(["library"], { library }).outcomes()).toEqual(["loaded"]);
+});
+
 test("the console prints copies of a service's values, and an error with its frames", () => {
   const log = vi.spyOn(console, "log").mockReturnValue();
   onTestFinished(() => log.mockRestore());

@@ -17,7 +17,7 @@ function refuse(): never {
 
 /** An `Intl` without the machine's data. A module can create formatters while it loads, and nobody can use them. */
 export function intlObject(): Members {
-  const classes = membersNamed(hasNode26() ? `${CLASSES} DurationFormat` : CLASSES, () => {
+  const classes = membersNamed(CLASSES, () => {
     function Formatter(): object {
       // This fails a call. A thrown error would make libraries cache that a time zone is unknown.
       violation(INTL_TEXT);
@@ -32,6 +32,8 @@ export function intlObject(): Members {
       Object.defineProperty(Formatter.prototype, name, { get: () => refuse, configurable: true });
     return Object.assign(Formatter, { supportedLocalesOf: refuse });
   });
+  // A bound class has no `prototype`. `@js-temporal/polyfill` would patch that, and no module may change a built-in.
+  if (hasNode26()) classes["DurationFormat"] = (classes["NumberFormat"] as () => object).bind(undefined);
   return { ...classes, ...membersNamed("Locale getCanonicalLocales supportedValuesOf", () => refuse) };
 }
 
