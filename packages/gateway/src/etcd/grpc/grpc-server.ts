@@ -97,7 +97,7 @@ export class GrpcServer {
       http1: (socket) => this.#connections.add(socket) && this.#http1.emit("connection", socket),
       http2: {
         serve: (socket) => this.#serveHttp2(socket),
-        refusePlain: refusePlainSession,
+        refusePlain: (socket) => refusePlainSession(socket, this.#heldBytes),
       },
     });
   }
@@ -146,7 +146,7 @@ export class GrpcServer {
     const address = socket.remoteAddress ?? "";
     // A client queues calls above this setting without a word, so it is above the limits that refuse.
     const streamsMax = this.#quotasMax.calls + this.#quotasMax.streams + 100;
-    const session = serveHttp2(socket, streamsMax, (stream) =>
+    const session = serveHttp2(socket, streamsMax, this.#heldBytes, (stream) =>
       isGrpc(stream.headers) ? this.#onCall(stream, address) : this.#onRequest(...http1ObjectsOf(stream)),
     );
     return this.#connections.add(socket, session);
@@ -235,7 +235,7 @@ function isGrpc(headers: IncomingHttpHeaders): boolean {
  * Tells a client without TLS what to do. The advice is a call's status, because gRPC's clients retry a closed
  * connection silently.
  */
-function refusePlainSession(socket: Socket): void {
+function refusePlainSession(socket: Socket, heldBytes: AddressQuotas): void {
   const onStream = (stream: Http2Stream): void => {
     const status = { "grpc-status": `${Status.FailedPrecondition}`, "grpc-message": TLS_ADVICE };
     const head: Record<string, string> = isGrpc(stream.headers)
@@ -243,5 +243,5 @@ function refusePlainSession(socket: Socket): void {
       : { ":status": "400" };
     stream.end({ ...head, ...status });
   };
-  serveHttp2(socket, REFUSED_STREAMS_MAX, onStream);
+  serveHttp2(socket, REFUSED_STREAMS_MAX, heldBytes, onStream);
 }

@@ -1,18 +1,26 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type ClientHttp2Session, connect, constants, type Settings } from "node:http2";
+import {
+  type ClientHttp2Session,
+  type ClientHttp2Stream,
+  connect,
+  constants,
+  type Settings,
+} from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AddressQuotas } from "../../http/address-quotas.ts";
 import { GrpcCall } from "../grpc/grpc-call.ts";
+import { GRPC_LIMITS } from "../limits.ts";
 import { serveHttp2 } from "./http2-session.ts";
-import type { Http2Stream } from "./http2-stream.ts";
+import { type Http2Stream, STREAM_WINDOW_BYTES } from "./http2-stream.ts";
 
 const POST = { ":method": "POST" };
 const OK = { ":status": 200 };
 const STREAMS_MAX = 500;
+const WINDOWS_MAX = 2;
 
 interface Dialled {
   readonly client: ClientHttp2Session;
@@ -23,8 +31,9 @@ interface Dialled {
 
 async function dial(serve?: (stream: Http2Stream) => unknown, settings: Settings = {}): Promise<Dialled> {
   const streams: Http2Stream[] = [];
+  const heldBytes = new AddressQuotas(WINDOWS_MAX * STREAM_WINDOW_BYTES);
   const server = createServer({ noDelay: true }, (socket) =>
-    serveHttp2(socket, STREAMS_MAX, (stream) => {
+    serveHttp2(socket, STREAMS_MAX, heldBytes, (stream) => {
       streams.push(stream);
       serve?.(stream);
     }),
@@ -57,7 +66,9 @@ const closed = (stream: Http2Stream | undefined): Promise<void> =>
 
 test("concurrent bodies that exceed all windows come back whole", async () => {
   const { client } = await dial(echo, { initialWindowSize: 20_000 });
-  const bodies = [0, 1, 2_500_000, 2_500_001].map((length) => randomBytes(length));
+  const bodies = [0, 1, STREAM_WINDOW_BYTES + 200_000, STREAM_WINDOW_BYTES + 200_001].map((length) =>
+    randomBytes(length),
+  );
   const answers = bodies.map(async (body) => body.equals(await buffer(client.request(POST).end(body))));
   expect(await Promise.all(answers)).not.toContain(false);
 });
@@ -71,16 +82,51 @@ test("a client learns the limit of streams and the window, and large headers rea
   expect(streams).toEqual([]);
 });
 
-test("a client cannot send much more of a body than the handler has read", async () => {
+/** Sends a body, and resolves when the client has written all of it. */
+function send(client: ClientHttp2Session, bytes: number): Promise<unknown> {
+  const request = client.request(POST).on("error", () => undefined);
+  return new Promise((resolve) => request.write(Buffer.alloc(bytes), () => resolve(request.end())));
+}
+
+test("the largest request needs no update of a window", async () => {
   const { client, streams, settle } = await dial();
+  await settle();
+  const bytes = 2 * GRPC_LIMITS.messageBytesMax;
+  expect(client.remoteSettings.initialWindowSize).toBeGreaterThanOrEqual(bytes);
+  // The server renews no window of a stream that nobody reads.
+  await send(client, bytes);
+  await settle();
+  expect((await buffer((streams[0] as Http2Stream).chunks())).length).toBe(bytes);
+});
+
+test("a client cannot send much more than a window beyond what the handler has read", async () => {
+  const { client, streams, settle } = await dial();
+  const bytes = STREAM_WINDOW_BYTES + 300_000;
   const sent = vi.fn();
-  const request = client.request(POST);
-  request.write(Buffer.alloc(300_000), sent);
-  request.end();
-  await settle();
-  await settle();
+  void send(client, bytes).then(sent);
+  for (let round = 0; round < 20; round += 1) await settle();
   expect(sent).not.toHaveBeenCalled();
-  expect((await buffer((streams[0] as Http2Stream).chunks())).length).toBe(300_000);
+  expect((await buffer((streams[0] as Http2Stream).chunks())).length).toBe(bytes);
+});
+
+test("the window of a stream with much unread counts in its address's quota, until it is read or closed", async () => {
+  const { client, streams, settle } = await dial();
+  const open = async (bytes: number): Promise<ClientHttp2Stream> => {
+    const request = client.request(POST).on("error", () => undefined);
+    request.write(Buffer.alloc(bytes));
+    await settle();
+    return request;
+  };
+  const [first, second] = [await open(100_000), await open(100_000)];
+  const [refused, small] = [await open(100_000), await open(65_536)];
+  expect([first.closed, second.closed, small.closed]).toEqual([false, false, false]);
+  expect(refused.rstCode).toBe(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+
+  first.destroy();
+  buffer((streams[1] as Http2Stream).chunks()).catch(() => undefined);
+  await settle();
+  const later = [await open(100_000), await open(100_000), await open(100_000)];
+  expect([second, ...later].map((request) => request.closed)).toEqual([false, false, false, true]);
 });
 
 test("a response progresses when its client reads, and not by pings", async () => {

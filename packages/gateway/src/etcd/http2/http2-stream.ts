@@ -1,6 +1,16 @@
-import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from "node:http2";
+import {
+  constants,
+  type IncomingHttpHeaders,
+  type OutgoingHttpHeaders,
+  type ServerHttp2Stream,
+} from "node:http2";
 import type { Socket } from "node:net";
+import type { AddressQuotas } from "../../http/address-quotas.ts";
 
+/** The window of a stream carries the largest request, which is one in JSON. Node has one size for all streams. */
+export const STREAM_WINDOW_BYTES = 3_145_728;
+/** A stream with more unread bytes stops reading. Its client can still fill the window, so all of that counts. */
+const UNREAD_BYTES_MAX = 65_536;
 /** Node reports progress only at the end of a write, so it gets a response in pieces of this size. */
 export const PIECE_BYTES = 32_768;
 /** A writer should wait once this much of its data is unsent. */
@@ -27,6 +37,10 @@ export class Http2Stream {
   /** Null once the stream has closed. */
   #closeListeners: (() => void)[] | null = [];
   readonly #unread: Buffer[] = [];
+  #unreadBytes = 0;
+  readonly #heldBytes: AddressQuotas;
+  /** Present while the window counts in the address's quota. */
+  #freeWindow: (() => void) | undefined;
   #readable: PromiseWithResolvers<void> | undefined;
   readonly #queue: Uint8Array[] = [];
   /** The bytes in the queue, and those of the piece that Node has. */
@@ -34,8 +48,14 @@ export class Http2Stream {
   #drained: PromiseWithResolvers<void> | undefined;
   #hasEnded = false;
 
-  constructor(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, socket: Socket) {
+  constructor(
+    stream: ServerHttp2Stream,
+    headers: IncomingHttpHeaders,
+    socket: Socket,
+    heldBytes: AddressQuotas,
+  ) {
     this.#stream = stream;
+    this.#heldBytes = heldBytes;
     this.headers = headers;
     this.socket = socket;
     stream.on("data", (chunk: Buffer) => this.#onData(chunk));
@@ -74,9 +94,12 @@ export class Http2Stream {
   async *chunks(): AsyncGenerator<Buffer> {
     while (!this.#isClosed) {
       const chunk = this.#unread.shift();
-      if (chunk !== undefined) yield chunk;
-      else if (this.#stream.readableEnded) return;
+      if (chunk !== undefined) {
+        this.#unreadBytes -= chunk.length;
+        yield chunk;
+      } else if (this.#stream.readableEnded) return;
       else {
+        if (this.#stream.readableLength === 0) this.#releaseWindow();
         this.#readable = Promise.withResolvers();
         this.#stream.resume();
         await this.#readable.promise;
@@ -132,8 +155,23 @@ export class Http2Stream {
     if (this.isOver) return;
     if (this.receiver !== undefined) return this.receiver.onData(chunk);
     this.#unread.push(chunk);
-    this.#stream.pause();
+    this.#unreadBytes += chunk.length;
+    if (this.#unreadBytes > UNREAD_BYTES_MAX) this.#stopReading();
     this.#readable?.resolve();
+  }
+
+  #stopReading(): void {
+    this.#stream.pause();
+    if (this.#freeWindow !== undefined) return;
+    const address = this.socket.remoteAddress ?? "";
+    if (this.#heldBytes.hasRoom(address, STREAM_WINDOW_BYTES))
+      this.#freeWindow = this.#heldBytes.take(address, STREAM_WINDOW_BYTES);
+    else this.#stream.close(constants.NGHTTP2_ENHANCE_YOUR_CALM);
+  }
+
+  #releaseWindow(): void {
+    this.#freeWindow?.();
+    this.#freeWindow = undefined;
   }
 
   #sendPiece(): void {
@@ -171,6 +209,8 @@ export class Http2Stream {
   #onClosed(): void {
     const listeners = this.#closeListeners ?? [];
     this.#closeListeners = null;
+    this.#unread.length = 0;
+    this.#releaseWindow();
     this.#queue.length = 0;
     this.#unsentBytes = 0;
     this.#onDrained();
