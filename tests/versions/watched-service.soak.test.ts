@@ -274,11 +274,12 @@ test("an edit of a constant that a key function reads rebuilds the index", async
   await expectAllToRun("home");
 });
 
-/** A service whose command `run` has this body. */
+/** A service whose command `run` has this body. With a body it runs outside the realm, where nothing limits its work. */
 function running(body: string, field = ""): string {
   return `import { defineService } from "destiny";
     export default defineService({
       name: "runner",
+      allow: [${body && '"files"'}],
       initial: () => ({ count: 0, ${field} }),
       commands: { add: (state) => [++state.count, state.label ?? null], run: () => { ${body} } },
     });`;
