@@ -124,8 +124,8 @@ test.each(VARIANTS)(
 test("administrators learn of a single replica outside the realm, and can allow its caches", async () => {
   const module = writeProgram({
     "service.mjs": `import { defineService } from "destiny";
-      if (/replica-1/.test(process.argv)) setTimeout(() => {}, 1);
-      export default defineService({ name: "any", initial: () => ({}), commands: {} });`,
+      const allow = /replica-1/.test(process.argv) ? ["environment", "files"] : ["environment"];
+      export default defineService({ name: "any", allow, initial: () => ({}), commands: {} });`,
   });
   const described = await describeFirstProgram(module, undefined, []);
   const cluster = await TestCluster.start({ replicas: 3, module, ...described });
