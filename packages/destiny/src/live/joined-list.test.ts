@@ -158,9 +158,16 @@ test("a page that grows is divided before it overflows, and empty pages are merg
     expect(summaryOf(states[count] as ListState)).toEqual([numbers(key, 104), true]);
   }
   expect(pages()).toBeGreaterThan(10);
-  put(numbers(40, 103), null);
-  expect(shown()).toEqual([[103], true]);
-  expect(pages()).toBe(2);
+  put(numbers(40, 100), null);
+  expect(shown()).toEqual([numbers(100, 104), true]);
+  expect(pages()).toBeLessThan(4);
+});
+
+test("a list whose entries go takes those that follow, and is never empty in between", () => {
+  const { put, states, pages } = bed("all", 3, numbers(0, 60));
+  for (const key of numbers(0, 50)) put([key], null);
+  expect(states.map(summaryOf)).toEqual(numbers(0, 51).map((key) => [numbers(key, key + 3), true]));
+  expect(pages()).toBeLessThan(6);
 });
 
 test("a burst of entries takes few rounds, and no state in between has a gap", () => {
@@ -208,12 +215,12 @@ test("a filtered list reads on until it has its entries", async () => {
   expect(shown()).toEqual([[100, 200, 300, 400, 500], true]);
 });
 
-test("a list begins again when its index has other cursors", async () => {
+test.each([1, 2])("a list of %i pages begins again when its index has other cursors", async (pages) => {
   const { flag, states, loadMore } = bed("indexed", 2, numbers(0, 9));
-  await loadMore();
+  if (pages === 2) await loadMore();
   const count = states.length;
   flag("rebuilt", true);
-  expect(states.slice(count).map(summaryOf)).toEqual([[numbers(0, 4), true]]);
+  expect(states.slice(count).map(summaryOf)).toEqual([[numbers(0, 2 * pages), true]]);
 });
 
 test.each([

@@ -67,7 +67,7 @@ export function failedPage(outcome: Outcome, error: unknown, query: string): Fai
       }),
     };
   if (code === OutcomeCode.InvalidArguments && /\b(after|until|limit)\b/.test(message)) {
-    const advice = `for a live list, ${query} must take after and until, each a cursor or null, and any limit`;
+    const advice = `for a live list, ${query} must take after and until, each a cursor or null, and any limit. A cursor is a text in an index, and a key in a collection`;
     return { error: badArgument(`${message}: ${advice}`) };
   }
   return { error };

@@ -27,3 +27,17 @@ test("pages that have only passed over repeated entries are not merged again", (
   expect(plan.review([empty, empty])).toEqual({ entries: [], more: false });
   expect(plan.ranges).toBe(ranges);
 });
+
+test("a list whose entries go as fast as it reads on shows its states, and can be extended", () => {
+  const plan = new PageRanges(3, 100);
+  let gone = 0;
+  const review = () => {
+    gone += 1;
+    return plan.review(
+      plan.ranges.map((range) => pageOf({ ...range, after: Math.max(Number(range.after), gone) })),
+    );
+  };
+  const shown = Array.from({ length: 12 }, review);
+  expect(shown.filter((each) => each !== undefined).length).toBeGreaterThan(8);
+  expect([plan.extend(), plan.extend()]).toEqual([true, false]);
+});

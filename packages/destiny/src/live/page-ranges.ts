@@ -34,8 +34,10 @@ export class PageRanges {
   #shownCount = 0;
   /** Whether the replicas have left out the last pages, because the list is above their limits. */
   #isCut = false;
-  /** Whether cursors have been accepted since the list began. */
+  /** Whether the list has had valid cursors since it began. */
   #mayBeginAgain = false;
+  /** Whether the list last read on by itself. */
+  #isRefilling = false;
 
   /** `step` is the number of entries that are loaded at a time. */
   constructor(step: number, rangesMax: number) {
@@ -49,16 +51,22 @@ export class PageRanges {
     return this.#isCut || this.ranges.length >= this.#rangesMax;
   }
 
-  /** Asks for further entries. Returns false if the list has reached its end, or already waits for some. */
+  /** Asks for further entries. Returns false if the list has reached its end, or was already asked for some. */
   extend(): boolean {
     const end = this.#end;
-    if (end.kind === "open" || end.kind === "filling") return false;
-    const last = this.ranges.at(-1) as PageRange;
-    const further =
-      end.kind === "at" ? endedAt(last, end.cursor, this.#step) : [{ ...last, limit: this.#step }];
-    this.ranges = [...this.ranges.slice(0, -1), ...further];
-    this.#end = { kind: "filling", missing: this.#step };
+    if (end.kind === "open" || (end.kind === "filling" && !this.#isRefilling)) return false;
+    if (end.kind === "filling") this.#end = { kind: "filling", missing: end.missing + this.#step };
+    else this.#readOn(this.#step);
+    this.#isRefilling = false;
     return true;
+  }
+
+  #readOn(count: number): void {
+    const end = this.#end;
+    const last = this.ranges.at(-1) as PageRange;
+    const further = end.kind === "at" ? endedAt(last, end.cursor, count) : [{ ...last, limit: count }];
+    this.ranges = [...this.ranges.slice(0, -1), ...further];
+    this.#end = { kind: "filling", missing: count };
   }
 
   /**
@@ -75,7 +83,9 @@ export class PageRanges {
     if (!shown.every((each) => "entries" in each)) return this.#recover(shown);
     this.#mayBeginAgain ||= lastAt > 0;
 
+    const wasFilling = this.#end.kind === "filling";
     const end = this.#reviewEnd(served[lastAt]);
+    this.#mayBeginAgain ||= this.#end.kind === "at";
     const pages = this.#end.kind === "open" ? shown : shown.slice(0, lastAt);
     const body = this.#balance(pages);
     this.#replace([
@@ -85,6 +95,8 @@ export class PageRanges {
     ]);
     if (!body.isWhole || !end.isWhole) return undefined;
     const entries = shown.flatMap((page) => page.entries);
+    // Entries may go as fast as they are read, so the list waits for further ones only once.
+    if (this.#refill(entries.length, served[lastAt]) && !wasFilling) return undefined;
     this.#shownCount = entries.length;
     return { entries, more: this.#isCut || this.#end.kind !== "open" };
   }
@@ -97,8 +109,18 @@ export class PageRanges {
     this.#rangesMax = count;
   }
 
+  /** A list whose entries have gone, such as a queue of tasks, takes those that follow. Returns whether it does. */
+  #refill(count: number, last: ListPage | FailedPage | undefined): boolean {
+    const hasMore = this.#end.kind !== "open" && last !== undefined && "entries" in last;
+    if (!hasMore || count >= this.#step || this.isFull) return false;
+    this.#readOn(this.#step - count);
+    this.#isRefilling = true;
+    return true;
+  }
+
   #begin(): void {
-    const missing = Math.max(this.#step, this.#shownCount);
+    const asked = this.#end.kind === "filling" ? this.#end.missing : 0;
+    const missing = Math.max(this.#step, this.#shownCount + asked);
     this.ranges = [{ after: null, until: null, limit: Math.min(missing, COLLECTION_LIMITS.pageEntriesMax) }];
     this.#end = { kind: "filling", missing };
     this.#mayBeginAgain = false;
