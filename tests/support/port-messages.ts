@@ -82,7 +82,7 @@ export const HTTP_PATHS: Table = {
     // Only a gateway with --sign-in, which has no token, serves it. Its steps have their own table.
     ["/sign-in/", "anybody", SAME],
     ["/livez /readyz /status /metrics /health /version /live /batches/ /call /openapi.json", "anybody", SAME],
-    ["/index.html /page.css /page.html /page.js /page.svg", "anybody", SAME],
+    ["/page.css /page.html /page.js /page.svg", "anybody", SAME],
   ],
 };
 
