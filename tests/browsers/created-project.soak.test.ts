@@ -82,7 +82,8 @@ async function printed(dev: Program, text: string): Promise<void> {
 async function stop(dev: Program): Promise<void> {
   if (dev.child.exitCode !== null) return;
   // The shell between npm and the command passes no signal on.
-  for (const pid of processesWith(join(project, "node_modules/.bin/destiny"))) process.kill(pid, "SIGINT");
+  const command = `${join(project, "node_modules/.bin/destiny")}\0dev\0`;
+  for (const pid of processesWith(command)) process.kill(pid, "SIGINT");
   await dev.end();
 }
 
@@ -356,6 +357,8 @@ async function prepareManual(): Promise<(text: string) => Promise<void>> {
 async function logIn(name: string): Promise<Page> {
   const page = await open(SITE);
   await press(page, "Sign in");
+  await page.locator("[name=name], [role=alert]").waitFor();
+  expect(await page.getByRole("alert").allTextContents()).toEqual([]);
   await page.locator("[name=name]").fill(name);
   await press(page, "Log in");
   return page;
