@@ -9,7 +9,6 @@ import {
 } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
 import { buffer } from "node:stream/consumers";
-import { promisify } from "node:util";
 import { expect, onTestFinished, test, vi } from "vitest";
 import { AddressQuotas } from "../../http/address-quotas.ts";
 import { GrpcCall } from "../grpc/grpc-call.ts";
@@ -47,7 +46,7 @@ async function dial(serve?: (stream: Http2Stream) => unknown, settings: Settings
   });
   await once(client, "remoteSettings");
   const settle = async (): Promise<void> => {
-    for (let round = 0; round < 5; round += 1) await promisify(client.ping.bind(client))(randomBytes(8));
+    for (let round = 0; round < 5; round += 1) await new Promise((answered) => client.ping(answered));
   };
   return { client, streams, settle };
 }
