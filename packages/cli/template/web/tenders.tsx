@@ -33,9 +33,11 @@ export function Tenders({ db, user }: { db: Connection; user: SignedInUser }) {
       {error && <p role="alert">{error.message}</p>}
       {!shown && !error && !isStale && <p>Loading…</p>}
       {value?.entries.length === 0 && !value.more && <p>{search ? "No title has this text." : EMPTY}</p>}
-      {shown?.entries.map((tender) => (
-        <TenderCard key={tender.id} db={db} user={user} tender={tender} />
-      ))}
+      <div className="cards" aria-busy={!value}>
+        {shown?.entries.map((tender) => (
+          <TenderCard key={tender.id} db={db} user={user} tender={tender} />
+        ))}
+      </div>
       <Form button="Show more" send={list.loadMore} isOffered={value?.more === true} />
       <Readers />
     </>
