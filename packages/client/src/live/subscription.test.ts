@@ -2,6 +2,7 @@ import { setImmediate as turn } from "node:timers/promises";
 import { encodeOutcome } from "@destiny/core/wire/clients/reply";
 import { expect, test } from "vitest";
 import { NotAdmittedError } from "../client-errors.ts";
+import { UserRefusedError } from "../users/user-errors.ts";
 import type { Subscriber } from "./audience.ts";
 import type { ReadPieces } from "./live-reads.ts";
 import { NO_PIECE, Piece } from "./piece.ts";
@@ -121,6 +122,22 @@ test("a refused key is shown once and tried ever more rarely, and the same outco
   Object.assign(feeds, { areEnough: true, cannotSync: false });
   for (const syncNumber of [3, 99]) for (const replica of [0, 1]) await push(replica, 0, 10, { syncNumber });
   expect(shown).toEqual([0, 0]);
+});
+
+test("while a user's certificate has expired, the outcome stays, and new ones follow the renewal", async () => {
+  const { feeds, reads, join, push, wait } = await scene();
+  const refusals: unknown[] = [];
+  const shown = await join({ onRefused: (error) => refusals.push(error) });
+  for (const replica of [0, 1]) await push(replica, 0, 10, { syncNumber: 2 });
+  Object.assign(feeds, { areEnough: false, cannotSync: true });
+  await join();
+  expect(reads).toHaveLength(1);
+  reads.shift()?.reject(new UserRefusedError("expired", ""));
+  await turn();
+  Object.assign(feeds, { areEnough: true, cannotSync: false });
+  wait(1);
+  for (const replica of [0, 1]) await push(replica, 1, 11, { syncNumber: 99 });
+  expect([shown, refusals]).toEqual([[0, 1], []]);
 });
 
 test("equal pushes of f + 1 replicas are shown without a read, also if their positions differ", async () => {

@@ -264,3 +264,23 @@ test("after a restart of all replicas, 300 watchers are current again without re
   await run(3);
   expect(new Set(watchers.map(({ states }) => states.join()))).toEqual(new Set(["1,2"]));
 });
+
+test.each(["Busy", "Forbidden", "Unavailable"] as const)(
+  "a query that all replicas refuse as %s for a minute is pushed again afterwards",
+  async (reason) => {
+    const { cluster, run, totals, add, onFeed, connect } = await counters();
+    let isRefused = true;
+    for (const self of cluster.replicas)
+      onFeed(self, (read) => (isRefused ? void read.reply(ReadRefusal[reason]) : read));
+    const watcher = connect(0).watch();
+    await run(60);
+    expect(watcher.isStale).toBe(true);
+
+    isRefused = false;
+    await run(70);
+    const { reads } = totals;
+    void add();
+    await run(1.5);
+    expect([watcher.states.at(-1), watcher.isStale, totals.reads]).toEqual([[2], false, reads]);
+  },
+);
