@@ -266,7 +266,8 @@ export default {
       comment: "The import leads nowhere.",
       severity: "error",
       from: {},
-      to: { couldNotResolve: true },
+      // dependency-cruiser does not know the module node:ffi.
+      to: { couldNotResolve: true, pathNot: "^ffi$" },
     },
     {
       name: "no-undeclared-package",

@@ -27,7 +27,7 @@ const INDEX = `<!-- \`node tools/api-reference.mjs\` generates this folder from 
 |---|---|
 ${MODULES.map(([name, , contents]) => `| [${name}](${name}.md) | ${contents} |`).join("\n")}
 
-[Your own protocol](../../own-protocol.md) introduces \`destiny/lab\`.
+[Your own protocol](../../experiments/own-protocol.md) introduces \`destiny/lab\`.
 `;
 
 /** The sections that only repeat a signature, each up to the next heading. */

@@ -74,8 +74,8 @@ export const replicaPartMayImport = {
   intake: ["base", "state", "execution", "replies", "checkpoints"],
   clock: ["base", "state", "execution", "intake"],
   peers: ["base", "checkpoints", "intake"],
-  epochs: ["base", "state", "checkpoints", "intake"],
-  attachments: ["state", "execution", "reads", "clock"],
+  epochs: ["base", "state", "execution", "checkpoints", "intake"],
+  attachments: ["base", "state", "execution", "reads", "clock"],
 };
 replicaPartMayImport.wiring = Object.keys(replicaPartMayImport);
 replicaPartMayImport.replica = Object.keys(replicaPartMayImport);
@@ -125,10 +125,10 @@ export const nodeFolderMayImport = {
   configuration: ["files", "identity", "store", "genesis", "network"],
   observability: ["store", "genesis", "transport", "configuration"],
   versions: ["genesis"],
-  data: ["configuration", "observability"],
+  live: ["transport", "observability"],
+  data: ["configuration", "observability", "live"],
   protocols: ["genesis", "configuration"],
   host: ["files", "store", "genesis", "transport", "configuration", "observability", "versions"],
-  live: ["transport", "observability"],
   process: [
     "files",
     "store",

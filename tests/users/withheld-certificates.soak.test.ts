@@ -8,8 +8,8 @@ import { createIssuerFile } from "@destiny/node/configuration/issuer-file";
 import { connect, openIssuer } from "destiny";
 import { expect, onTestFinished, test } from "vitest";
 import { TestCluster } from "../support/clusters/test-cluster.ts";
-import diary from "../support/services/diary-service.ts";
 import { FROM_SOURCES } from "../support/from-sources.ts";
+import diary from "../support/services/diary-service.ts";
 import { until } from "../support/until.ts";
 
 const REGISTRAR = new URL("../../packages/node/src/host/registrar.ts", import.meta.url).href;

@@ -55,9 +55,7 @@ export class ManualProject {
   async follow(page: string): Promise<void> {
     const blocks = BLOCKS.filter((block) => block.page === page && !isUnitScript(block));
     const steps = blocks.flatMap((block) =>
-      isScript(block)
-        ? [{ line: `node ${block.file}`, output: printedBy(block) }]
-        : commandsOf(block),
+      isScript(block) ? [{ line: `node ${block.file}`, output: printedBy(block) }] : commandsOf(block),
     );
     expect(steps, page).not.toEqual([]);
     for (const { line, output } of steps) {

@@ -21,6 +21,7 @@ async function scene() {
     areEnough: true,
     cannotSync: false,
     pollSeconds: 5,
+    graceSeconds: 0,
     onChanged() {},
     replace: (replica: number) => void misled.push(replica),
     suspect: (isAtFault: (replica: number) => boolean) => void suspects.push(...[0, 1].filter(isAtFault)),
@@ -357,4 +358,14 @@ test("a result is stale after three seconds without the answer to a read", async
   wait(3);
   await answer(0);
   expect(told).toEqual([true, false]);
+});
+
+test("beside a replica with many feeds, an unconfirmed hint causes a read later", async () => {
+  const { feeds, reads, push, wait } = await scene();
+  feeds.graceSeconds = 4;
+  await push(1, 1, 11);
+  wait(5);
+  expect(reads).toHaveLength(0);
+  wait(1);
+  expect(reads).toHaveLength(1);
 });

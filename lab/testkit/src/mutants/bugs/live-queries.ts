@@ -48,7 +48,7 @@ export const LIVE_QUERY_BUGS: readonly PlantedBug[] = plant("destiny", 3, {
     title: "does not read again while a replica's last hint contradicts the result",
     source: LIVE,
     file: SUBSCRIPTION,
-    find: "mayBeLate ? this.hints.overdue(this.#shown) : undefined",
+    find: "mayBeLate ? this.hints.overdue(this.#shown, graceSeconds) : undefined",
     replace: "undefined",
     test: [SUBSCRIPTION_TESTS, "a change back is noticed"],
   },

@@ -9,7 +9,7 @@ import { LIVE_TIME_TIMER } from "../../base/root-timers.ts";
 import type { AgreedTime } from "../../execution/time/agreed-time.ts";
 
 /** When a replica proposes ticks, and how old a time it gives to live queries. All values are milliseconds. */
-export const TICK_LIMITS = {
+const TICK_LIMITS = {
   /** The leader, which is the replica that ticks, proposes its ticks this far apart. */
   period: 1_000,
   /** Any other replica first waits for this long after the time has moved. */
