@@ -112,7 +112,7 @@ const WRONG_USAGES: readonly [string[], RegExp][] = [
   [["put", "a"], /missing required argument 'value'/],
   [["get", "a"], /which cluster\? Give --dir/],
   [["get", "a", "--dir", "/nonexistent"], /client\.json is missing: name the folder of a cluster with --dir/],
-  [["get", "a", "--connect", "FOLDER/no.json"], /not JSON: line 1 ends the file too soon/],
+  [["get", "a", "--connect", "FOLDER/no.json"], /not JSON: line 1 column 2/],
   [["get", "a", "--dir", "FOLDER/cluster", "--key", "/nonexistent"], /missing/],
   [["get", "a", "--dir", "FOLDER/cluster", "--deadline", "never"], /from 0\.1 to/],
   [["status"], /which cluster\? Give --dir FOLDER, or --connect/],

@@ -1,4 +1,4 @@
-/** The options of Node with which a process runs from the sources, so that a preloaded module can change its classes. */
+/** The options of Node with which a process takes all of Destiny from the sources, so that each module has one instance. */
 export const FROM_SOURCES: readonly string[] = [
   "--import",
   new URL("../../tools/typescript-sources.mjs", import.meta.url).href,

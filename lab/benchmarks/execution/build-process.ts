@@ -26,7 +26,7 @@ export class BuildProcess {
     const args = [`${cacheBytes}`, ...(program === undefined ? [] : [join(cwd, program)])];
     this.#child = fork(join(cwd, "execution/child-main.ts"), args, {
       cwd,
-      execArgv: [...RUNTIME_OPTIONS, ...nodeOptions],
+      execArgv: ["--conditions=source", ...RUNTIME_OPTIONS, ...nodeOptions],
       serialization: "advanced",
     });
     this.#child.on("message", (totals: Totals) => this.#answer.resolve(totals));

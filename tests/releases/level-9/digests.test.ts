@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { FROM_SOURCES } from "../../support/from-sources.ts";
 import { run } from "../../support/shell.ts";
 
 // Version 0.9.0 has computed these digests. A change that alters one would split a cluster during its rolling upgrade.
@@ -55,7 +56,6 @@ test.each([
   ],
 ])("at level 9, %s has the states, results and counted work of 0.9.0", async (name, recorded) => {
   const program = join(import.meta.dirname, `${name}.mjs`);
-  expect(JSON.parse(await run(import.meta.dirname, process.execPath, "run-main.ts", program))).toEqual(
-    recorded,
-  );
+  const printed = await run(import.meta.dirname, process.execPath, ...FROM_SOURCES, "run-main.ts", program);
+  expect(JSON.parse(printed)).toEqual(recorded);
 });
