@@ -48,7 +48,7 @@ interface Flags extends Omit<ClientOptions, "coordinator">, CodeChoice {
   readonly state?: string;
   readonly from?: string;
   readonly sealingKey?: string;
-  readonly keepRevisionLog?: true;
+  readonly keepHistory?: true;
   readonly acceptGaps?: true;
   readonly metrics?: HostPort;
   readonly once?: true;
@@ -105,7 +105,7 @@ async function mirror(file: string | undefined, flags: Flags, bridged: BridgedCo
   const options: CommonOptions = {
     target,
     signal,
-    keepsHistory: flags.keepRevisionLog === true,
+    keepsHistory: flags.keepHistory === true,
     acceptsGaps: flags.acceptGaps,
     code: { program: flags.program, allowCode: flags.allowCode },
     log,
