@@ -3,7 +3,6 @@
 import { accessSync, constants, lstatSync, type Stats, statSync } from "node:fs";
 import { userInfo } from "node:os";
 import { dirname, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
 import { errorText, unlessFailing } from "@destiny/core/kernel/thrown";
 import type { Command } from "commander";
 import { UsageError } from "../output/failure.ts";
@@ -55,7 +54,7 @@ export function actAsFolderOwner(command: Command): void {
   const inputs = inputsOf(command);
   try {
     become(owned);
-    accessSync(fileURLToPath(import.meta.url), constants.R_OK);
+    accessSync(new URL("../../dist/main.js", import.meta.url), constants.R_OK);
     accessSync(process.execPath, constants.X_OK);
   } catch (error) {
     throw new UsageError(
