@@ -188,7 +188,18 @@ export class HintFeed {
       registered.pieces = pieces;
     }
     const newBytes = sizeOfAll(hint.pieces.map(({ bytes }) => bytes));
-    this.#options.onHint(hint.id, { ...hint, isVerified, pieces: registered.pieces, newBytes });
+    const { id, digest, seq, entry, syncNumber, patienceSeconds } = hint;
+    const { pieces } = registered;
+    this.#options.onHint(id, {
+      digest,
+      seq,
+      entry,
+      syncNumber,
+      patienceSeconds,
+      isVerified,
+      pieces,
+      newBytes,
+    });
     return true;
   }
 

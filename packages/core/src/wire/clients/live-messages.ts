@@ -204,16 +204,23 @@ export function decodePush({ head, bodies }: PushFrame): CountedPush {
     wantsAcknowledgement: input.flag(),
     isCrowded: input.flag(),
     barrier: numbers.read(input),
-    hints: Array.from({ length: input.count(FEED_ITEMS_MAX, HINT_BYTES) }, () => ({
+    hints: times(input.count(FEED_ITEMS_MAX, HINT_BYTES), () => ({
       id: input.u48(),
       digest: input.digest(),
       seq: input.u48(),
       entry: input.u16(),
       syncNumber: input.u48(),
       patienceSeconds: input.u16(),
-      pieces: Array.from({ length: input.count(QUERY_OPERATIONS_MAX.count, 2) }, readPiece),
+      pieces: times(input.count(QUERY_OPERATIONS_MAX.count, 2), readPiece),
     })),
   };
   input.end();
   return push;
+}
+
+/** `Array.from` with a length is several times slower, and a client decodes a push for each update. */
+function times<Item>(count: number, read: () => Item): Item[] {
+  const items: Item[] = [];
+  while (items.length < count) items.push(read());
+  return items;
 }
