@@ -1,7 +1,7 @@
 import type { AttachmentAccess } from "@destiny/client/attachments/references";
 import { resultOf } from "@destiny/client/calls/operation-result";
 import type { EventStreamOptions } from "@destiny/client/events/stream-options";
-import type { Subscriptions } from "@destiny/client/live/subscriptions";
+import type { Subscriber } from "@destiny/client/live/audience";
 import type { Executed } from "@destiny/client/proofs/verified-reply";
 import type { SealingAccess } from "@destiny/client/sealed/sealing-access";
 import type { Sequencing } from "@destiny/client/session/queue/sequencing";
@@ -75,7 +75,10 @@ export interface Transport {
   readonly user?: { certificate(): ConnectedUser; signOut(): Promise<void> } | undefined;
   readonly attachments?: { readonly timeoutMillis: number; client(): AttachmentAccess["attachments"] };
   readonly events?: EventAccess;
-  readonly subscriptions?: Pick<Subscriptions, "subscribe" | "catchUp">;
+  readonly subscriptions?: {
+    subscribe(operations: readonly Uint8Array[], subscriber: Subscriber): () => void;
+    catchUp(): Promise<void>;
+  };
   /** The connection's default for a call. */
   readonly timeoutMillis?: number;
   readonly issuer?: ReceiptIssuer;
