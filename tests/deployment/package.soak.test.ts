@@ -158,6 +158,13 @@ test(
     expect(await run(project, "node_modules/.bin/destiny", "--version")).toBe(
       await run(installed, "node_modules/.bin/destiny", "--version"),
     );
+    // The changelog's step for a service with roles.
+    const bidding = join(project, "service/bidding.ts");
+    const withAccess = readFileSync(bidding, "utf8").replace(
+      /newest: (.+\n.+),\n/,
+      "newest: query({ anyone: true }, $1),\n",
+    );
+    writeFileSync(bidding, withAccess);
     expect(await run(project, "npm", "test")).toMatch(/pass [1-9]/);
     await run(project, "npm", "run", "build");
   },
