@@ -149,7 +149,7 @@ export class QueryHints {
    * A replica that has answered the sync, or has named other outcomes, for too long. It may lag or lie, or the others
    * may. Or the outcome has changed back, and the replica has not run the query in between.
    */
-  overdue(shown: Digest, graceSeconds = 0): ReplicaId | undefined {
+  overdue(shown: Digest, graceSeconds: number): ReplicaId | undefined {
     for (const [replica, hints] of this.#hints) {
       const allowed = graceSeconds + 2 ** (this.#vainReads.get(replica) ?? 0);
       const waits = (hint: KeptHint): boolean =>
